@@ -1,9 +1,8 @@
-//! A connection to the message bus of the machine: made when it is needed, made
-//! again when it has ended, with any number of calls under way.
+//! A connection to the system bus. It is opened on demand, reopened after a failure, and carries
+//! any number of concurrent calls.
 //!
-//! Two tasks carry the bytes. Whoever calls waits for his answer alone, and may
-//! give up at any time: what he has asked and nobody has sent yet is not sent
-//! any more.
+//! One task writes and another reads. A caller waits only for its own reply, and can cancel the
+//! call at any time by dropping it. A cancelled call that is still queued is never sent.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,30 +14,27 @@ use tokio::net::UnixStream;
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
-use crate::message::{Call, HEAD, Message, Value, whole_length};
+use crate::message::{Call, DecodeError, HEADER_LEN, Message, Value, message_len};
 
-/// Calls that nobody has sent yet; who wants more waits.
-const QUEUE: usize = 256;
-/// Calls that may be sent and unanswered. The system bus fails those beyond 128.
-const PENDING_MAX: usize = 100;
-/// The longest line of the handshake.
-const LINE_MAX: usize = 512;
+/// The number of calls that can be queued for sending. Further callers wait.
+const QUEUE_LEN: usize = 256;
+/// The limit on calls that are sent and have no reply yet. The system bus fails those beyond 128.
+const MAX_PENDING: usize = 100;
+/// The limit on the length of the authentication reply.
+const MAX_AUTH_LINE: usize = 512;
 
-/// Why a call has no result.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Failed {
-    /// There is no connection, or it ended.
-    Lost(String),
-    /// The other side says no.
-    Said {
-        /// The name of the error.
-        name: String,
-        /// For people.
-        text: String,
-    },
+/// Why a method call failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CallError {
+    /// The connection could not be opened, or has closed.
+    #[error("{0}")]
+    Disconnected(String),
+    /// The bus or the service replied with an error. `name` is the D-Bus error name.
+    #[error("{text} ({name})")]
+    ErrorReply { name: String, text: String },
 }
 
-/// The bus.
+/// The bus's address, and the current connection to it.
 #[derive(Debug)]
 pub(crate) struct Bus {
     socket: PathBuf,
@@ -50,15 +46,15 @@ impl Bus {
         Self { socket, connection: tokio::sync::Mutex::new(None) }
     }
 
-    /// A connection that is there.
-    pub(crate) async fn connection(&self) -> Result<Connection, Failed> {
-        let mut kept = self.connection.lock().await;
-        if let Some(connection) = kept.as_ref().filter(|connection| connection.is_open()) {
+    /// The current connection, or a new one if that has closed.
+    pub(crate) async fn connection(&self) -> Result<Connection, CallError> {
+        let mut current = self.connection.lock().await;
+        if let Some(connection) = current.as_ref().filter(|connection| connection.is_open()) {
             return Ok(connection.clone());
         }
-        *kept = None;
+        *current = None;
         let connection = Connection::open(&self.socket).await?;
-        *kept = Some(connection.clone());
+        *current = Some(connection.clone());
         Ok(connection)
     }
 }
@@ -67,41 +63,42 @@ impl Bus {
 #[derive(Clone, Debug)]
 pub(crate) struct Connection {
     queue: mpsc::Sender<(u32, Vec<u8>)>,
-    waiting: Arc<Mutex<Waiting>>,
+    pending: Arc<Mutex<PendingCalls>>,
 }
 
-/// Who waits for answers.
+/// The calls of a connection that wait for a reply.
 #[derive(Debug, Default)]
-struct Waiting {
+struct PendingCalls {
     last_serial: u32,
-    calls: BTreeMap<u32, oneshot::Sender<Result<Message, Failed>>>,
-    /// The calls that the bus counts as pending, including those that were given up.
+    calls: BTreeMap<u32, oneshot::Sender<Result<Message, CallError>>>,
+    /// The calls that the bus counts as pending, including cancelled ones.
     sent: BTreeMap<u32, OwnedSemaphorePermit>,
-    /// Why it has ended.
-    ended: Option<String>,
+    /// Why the connection closed, once it has.
+    close_reason: Option<String>,
 }
 
-/// An answer that is to come; dropping it gives it up.
-pub(crate) struct Answer {
+/// A call that has been queued. Dropping it cancels the call.
+pub(crate) struct PendingReply {
     serial: u32,
-    receiver: oneshot::Receiver<Result<Message, Failed>>,
-    waiting: Arc<Mutex<Waiting>>,
+    receiver: oneshot::Receiver<Result<Message, CallError>>,
+    pending: Arc<Mutex<PendingCalls>>,
 }
 
-fn lock(waiting: &Mutex<Waiting>) -> std::sync::MutexGuard<'_, Waiting> {
-    waiting.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(pending: &Mutex<PendingCalls>) -> std::sync::MutexGuard<'_, PendingCalls> {
+    pending.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Connection {
-    async fn open(socket: &Path) -> Result<Self, Failed> {
-        let lost = |why: io::Error| Failed::Lost(format!("{}: {why}", socket.display()));
+    async fn open(socket: &Path) -> Result<Self, CallError> {
+        let lost =
+            |reason: io::Error| CallError::Disconnected(format!("{}: {reason}", socket.display()));
         let mut stream = UnixStream::connect(socket).await.map_err(lost)?;
         authenticate(&mut stream).await.map_err(lost)?;
         let (reader, writer) = stream.into_split();
-        let (queue, queued) = mpsc::channel(QUEUE);
-        let connection = Self { queue, waiting: Arc::default() };
-        tokio::spawn(write(writer, queued, connection.waiting.clone()));
-        tokio::spawn(read(reader, connection.waiting.clone()));
+        let (queue, queued) = mpsc::channel(QUEUE_LEN);
+        let connection = Self { queue, pending: Arc::default() };
+        tokio::spawn(write(writer, queued, connection.pending.clone()));
+        tokio::spawn(read(reader, connection.pending.clone()));
         let hello = Call {
             destination: "org.freedesktop.DBus",
             path: "/org/freedesktop/DBus",
@@ -114,73 +111,75 @@ impl Connection {
     }
 
     fn is_open(&self) -> bool {
-        lock(&self.waiting).ended.is_none()
+        lock(&self.pending).close_reason.is_none()
     }
 
-    /// Asks, and returns what will be the answer.
-    pub(crate) async fn ask(&self, call: &Call<'_>) -> Result<Answer, Failed> {
-        let (answer, receiver) = oneshot::channel();
+    /// Queues a call without waiting for its reply, so that several can be pipelined.
+    pub(crate) async fn send(&self, call: &Call<'_>) -> Result<PendingReply, CallError> {
+        let (reply, receiver) = oneshot::channel();
         let serial = {
-            let mut waiting = lock(&self.waiting);
-            if let Some(why) = &waiting.ended {
-                return Err(Failed::Lost(why.clone()));
+            let mut pending = lock(&self.pending);
+            if let Some(reason) = &pending.close_reason {
+                return Err(CallError::Disconnected(reason.clone()));
             }
-            // Serials of calls under way differ: there are fewer than 2^32.
-            waiting.last_serial = waiting.last_serial.checked_add(1).unwrap_or(1);
-            let serial = waiting.last_serial;
-            waiting.calls.insert(serial, answer);
+            // Wrapping around is harmless, because far fewer than 2^32 calls are pending. Serial 0
+            // is invalid.
+            pending.last_serial = pending.last_serial.checked_add(1).unwrap_or(1);
+            let serial = pending.last_serial;
+            pending.calls.insert(serial, reply);
             serial
         };
-        let answer = Answer { serial, receiver, waiting: self.waiting.clone() };
-        let ended = |_| Failed::Lost("the D-Bus connection was closed".into());
-        self.queue.send((serial, call.bytes(serial))).await.map_err(ended)?;
-        Ok(answer)
+        let reply = PendingReply { serial, receiver, pending: self.pending.clone() };
+        let closed = |_| CallError::Disconnected("the D-Bus connection was closed".into());
+        self.queue.send((serial, call.encode(serial))).await.map_err(closed)?;
+        Ok(reply)
     }
 
-    /// Asks and waits.
-    pub(crate) async fn call(&self, call: &Call<'_>) -> Result<Vec<Value>, Failed> {
-        self.ask(call).await?.get().await
+    /// Makes a call and waits for its reply.
+    pub(crate) async fn call(&self, call: &Call<'_>) -> Result<Vec<Value>, CallError> {
+        self.send(call).await?.wait().await
     }
 }
 
-impl Answer {
-    /// The values of the answer.
-    pub(crate) async fn get(mut self) -> Result<Vec<Value>, Failed> {
-        let ended = Failed::Lost("the D-Bus connection was closed".into());
-        let message = (&mut self.receiver).await.unwrap_or(Err(ended))?;
+impl PendingReply {
+    /// Waits for the reply, and returns the values of its body.
+    pub(crate) async fn wait(mut self) -> Result<Vec<Value>, CallError> {
+        let closed = CallError::Disconnected("the D-Bus connection was closed".into());
+        let message = (&mut self.receiver).await.unwrap_or(Err(closed))?;
         match message.error {
             None => Ok(message.body),
             Some(name) => {
                 let text = message.body.first().and_then(Value::text).unwrap_or_default();
-                Err(Failed::Said { name, text: text.to_owned() })
+                Err(CallError::ErrorReply { name, text: text.to_owned() })
             }
         }
     }
 }
 
-impl Drop for Answer {
+impl Drop for PendingReply {
     fn drop(&mut self) {
-        lock(&self.waiting).calls.remove(&self.serial);
+        lock(&self.pending).calls.remove(&self.serial);
     }
 }
 
-fn end(waiting: &Mutex<Waiting>, why: &str) {
-    let mut waiting = lock(waiting);
-    waiting.ended.get_or_insert_with(|| why.to_owned());
-    waiting.sent.clear();
-    for (_, call) in std::mem::take(&mut waiting.calls) {
-        let _ = call.send(Err(Failed::Lost(why.to_owned())));
+/// Marks the connection as closed, and fails all its calls.
+fn close(pending: &Mutex<PendingCalls>, reason: &str) {
+    let mut pending = lock(pending);
+    pending.close_reason.get_or_insert_with(|| reason.to_owned());
+    pending.sent.clear();
+    for (_, call) in std::mem::take(&mut pending.calls) {
+        let _ = call.send(Err(CallError::Disconnected(reason.to_owned())));
     }
 }
 
-/// Who we are is what the kernel says of us.
+/// Authenticates with `EXTERNAL`, for which the bus checks the socket's peer credentials.
 async fn authenticate(stream: &mut UnixStream) -> io::Result<()> {
     let uid = nix::unistd::geteuid().to_string();
     let hex: String = uid.bytes().map(|byte| format!("{byte:02x}")).collect();
     stream.write_all(format!("\0AUTH EXTERNAL {hex}\r\n").as_bytes()).await?;
     let mut line = Vec::new();
     while !line.ends_with(b"\r\n") {
-        if line.len() > LINE_MAX {
+        if line.len() > MAX_AUTH_LINE {
             return Err(io::Error::other("the D-Bus authentication reply is too long"));
         }
         line.push(stream.read_u8().await?);
@@ -194,56 +193,56 @@ async fn authenticate(stream: &mut UnixStream) -> io::Result<()> {
 async fn write(
     mut writer: OwnedWriteHalf,
     mut queued: mpsc::Receiver<(u32, Vec<u8>)>,
-    waiting: Arc<Mutex<Waiting>>,
+    pending: Arc<Mutex<PendingCalls>>,
 ) {
-    let pending = Arc::new(Semaphore::new(PENDING_MAX));
+    let permits = Arc::new(Semaphore::new(MAX_PENDING));
     while let Some((serial, bytes)) = queued.recv().await {
-        let Ok(permit) = pending.clone().acquire_owned().await else { return };
+        let Ok(permit) = permits.clone().acquire_owned().await else { return };
         {
-            let mut waiting = lock(&waiting);
-            // An order that its giver has given up must not be carried out later.
-            if !waiting.calls.contains_key(&serial) {
+            let mut pending = lock(&pending);
+            // A cancelled call, such as a start that timed out, must not be executed later.
+            if !pending.calls.contains_key(&serial) {
                 continue;
             }
-            waiting.sent.insert(serial, permit);
+            pending.sent.insert(serial, permit);
         }
-        if let Err(why) = writer.write_all(&bytes).await {
-            return end(&waiting, &why.to_string());
+        if let Err(reason) = writer.write_all(&bytes).await {
+            return close(&pending, &reason.to_string());
         }
     }
 }
 
-async fn read(mut reader: OwnedReadHalf, waiting: Arc<Mutex<Waiting>>) {
+async fn read(mut reader: OwnedReadHalf, pending: Arc<Mutex<PendingCalls>>) {
     loop {
-        match read_one(&mut reader).await {
+        match read_message(&mut reader).await {
             Ok(message) => {
-                let call = message.answers.and_then(|serial| {
-                    let mut waiting = lock(&waiting);
-                    waiting.sent.remove(&serial);
-                    waiting.calls.remove(&serial)
+                let call = message.reply_serial.and_then(|serial| {
+                    let mut pending = lock(&pending);
+                    pending.sent.remove(&serial);
+                    pending.calls.remove(&serial)
                 });
                 if let Some(call) = call {
                     let _ = call.send(Ok(message));
                 }
             }
-            Err(why) => return end(&waiting, &why.to_string()),
+            Err(reason) => return close(&pending, &reason.to_string()),
         }
     }
 }
 
-async fn read_one(reader: &mut OwnedReadHalf) -> io::Result<Message> {
-    let broken = |why: crate::message::Malformed| io::Error::other(why.to_string());
-    let mut head = [0; HEAD];
-    reader.read_exact(&mut head).await?;
-    let whole = whole_length(&head).map_err(broken)?;
-    let mut bytes = head.to_vec();
-    // Grows as bytes arrive: a length alone takes no memory.
-    let mut rest = reader.take((whole - HEAD) as u64);
+async fn read_message(reader: &mut OwnedReadHalf) -> io::Result<Message> {
+    let invalid = |error: DecodeError| io::Error::other(format!("invalid D-Bus message: {error}"));
+    let mut header = [0; HEADER_LEN];
+    reader.read_exact(&mut header).await?;
+    let len = message_len(&header).map_err(invalid)?;
+    let mut bytes = header.to_vec();
+    // The buffer grows as bytes arrive, so a large length field alone allocates nothing.
+    let mut rest = reader.take((len - HEADER_LEN) as u64);
     rest.read_to_end(&mut bytes).await?;
-    if bytes.len() != whole {
+    if bytes.len() != len {
         return Err(io::ErrorKind::UnexpectedEof.into());
     }
-    Message::read(&bytes).map_err(broken)
+    Message::decode(&bytes).map_err(invalid)
 }
 
 #[cfg(test)]
@@ -252,44 +251,43 @@ mod tests {
 
     #[tokio::test]
     async fn calls_beyond_the_limit_wait_for_replies() {
-        let (ours, mut bus) = UnixStream::pair().unwrap();
-        let (queue, queued) = mpsc::channel(QUEUE);
-        let connection = Connection { queue, waiting: Arc::default() };
-        let (_reader, writer) = ours.into_split();
-        tokio::spawn(write(writer, queued, connection.waiting.clone()));
+        let (client, mut bus) = UnixStream::pair().unwrap();
+        let (queue, queued) = mpsc::channel(QUEUE_LEN);
+        let connection = Connection { queue, pending: Arc::default() };
+        let (_reader, writer) = client.into_split();
+        tokio::spawn(write(writer, queued, connection.pending.clone()));
         let call = Call { destination: "a.b", path: "/", interface: "a.b", member: "M", args: &[] };
-        let mut answers = Vec::new();
-        for _ in 0..=PENDING_MAX {
-            answers.push(connection.ask(&call).await.unwrap());
+        let mut replies = Vec::new();
+        for _ in 0..=MAX_PENDING {
+            replies.push(connection.send(&call).await.unwrap());
         }
-        let len = call.bytes(1).len();
-        bus.read_exact(&mut vec![0; PENDING_MAX * len]).await.unwrap();
+        let len = call.encode(1).len();
+        bus.read_exact(&mut vec![0; MAX_PENDING * len]).await.unwrap();
         tokio::task::yield_now().await;
-        assert_eq!(lock(&connection.waiting).sent.len(), PENDING_MAX);
-        lock(&connection.waiting).sent.remove(&1);
+        assert_eq!(lock(&connection.pending).sent.len(), MAX_PENDING);
+        lock(&connection.pending).sent.remove(&1);
         bus.read_exact(&mut vec![0; len]).await.unwrap();
     }
 
     /// A private `dbus-daemon` with the system bus's limit of pending replies.
     struct RealBus {
         process: std::process::Child,
-        directory: PathBuf,
+        directory: tempfile::TempDir,
     }
 
     impl RealBus {
         fn start() -> Self {
-            let directory = std::env::temp_dir().join(format!("real-bus-{}", std::process::id()));
-            std::fs::create_dir_all(&directory).unwrap();
+            let directory = tempfile::tempdir().unwrap();
             let config = format!(
                 "<busconfig><listen>unix:path={}/socket</listen><auth>EXTERNAL</auth>\
                  <limit name='max_replies_per_connection'>128</limit>\
                  <policy context='default'><allow send_destination='*'/>\
                  <allow receive_sender='*'/></policy></busconfig>",
-                directory.display()
+                directory.path().display()
             );
-            std::fs::write(directory.join("bus.conf"), config).unwrap();
+            std::fs::write(directory.path().join("bus.conf"), config).unwrap();
             let mut command = std::process::Command::new("dbus-daemon");
-            command.arg(format!("--config-file={}/bus.conf", directory.display()));
+            command.arg(format!("--config-file={}/bus.conf", directory.path().display()));
             command.args(["--nofork", "--print-address"]).stdout(std::process::Stdio::piped());
             let mut bus = Self { process: command.spawn().expect("dbus-daemon"), directory };
             // It prints its address once it listens.
@@ -299,7 +297,7 @@ mod tests {
         }
 
         async fn connect(&self) -> Connection {
-            Connection::open(&self.directory.join("socket")).await.unwrap()
+            Connection::open(&self.directory.path().join("socket")).await.unwrap()
         }
     }
 
@@ -307,7 +305,6 @@ mod tests {
         fn drop(&mut self) {
             let _ = self.process.kill();
             let _ = self.process.wait();
-            let _ = std::fs::remove_dir_all(&self.directory);
         }
     }
 
@@ -319,17 +316,19 @@ mod tests {
         let client = bus.connect().await;
         let call =
             Call { destination: ":1.0", path: "/", interface: "a.b", member: "M", args: &[] };
-        let mut answers = Vec::new();
-        for _ in 0..QUEUE {
-            answers.push(client.ask(&call).await.unwrap());
+        let mut replies = Vec::new();
+        for _ in 0..QUEUE_LEN {
+            replies.push(client.send(&call).await.unwrap());
         }
         tokio::time::sleep(std::time::Duration::from_millis(500)).await;
-        assert_eq!(lock(&client.waiting).calls.len(), QUEUE, "the bus has refused calls");
+        assert_eq!(lock(&client.pending).calls.len(), QUEUE_LEN, "the bus has refused calls");
 
         // The bus now fails the pending calls, which makes room for the others.
         drop(service);
-        for answer in answers {
-            let Err(Failed::Said { name, .. }) = answer.get().await else { panic!("no error") };
+        for reply in replies {
+            let Err(CallError::ErrorReply { name, .. }) = reply.wait().await else {
+                panic!("no error")
+            };
             assert!(name.ends_with(".NoReply") || name.ends_with(".NameHasNoOwner"), "{name}");
         }
     }

@@ -1,20 +1,21 @@
-//! The machine's service manager, over the system's message bus.
+//! A minimal D-Bus client for systemd.
 //!
-//! [`Systemd`] answers the questions and carries out the orders that a core asks
-//! its driver for ([`sansio::edge::UnitCall`]): one call in, one answer out. It
-//! decides nothing and waits for nothing but answers of the bus; whoever drives
-//! it ends what takes too long by dropping it.
+//! [`Systemd`] executes the [`sansio::edge::UnitCall`]s that a core sends to its driver, and
+//! returns one result for each. It makes no policy decisions and waits only for D-Bus replies. The
+//! driver enforces timeouts by dropping the future. Tools use the blocking functions [`agents`],
+//! [`description`] and [`exists`].
 //!
-//! Few calls are made, all with texts as arguments, so D-Bus is spoken here (see
-//! `message`); `docs/dependencies.md` says what a library would bring.
+//! Only a few methods are called, all with string arguments, so this crate implements the wire
+//! format itself. `docs/dependencies.md` explains what a library would cost.
 //!
-//! Sources: the D-Bus Specification, `org.freedesktop.systemd1(5)`, and what
-//! Debian's Pacemaker 2.1.5 does on the same bus.
+//! Sources: the D-Bus Specification, `org.freedesktop.systemd1(5)`, and the calls that Debian's
+//! Pacemaker 2.1.5 makes on the bus.
 
 mod bus;
 mod list;
 mod message;
 mod systemd;
 
-pub use list::{Unavailable, agents, description, exists};
+pub use bus::CallError;
+pub use list::{QueryError, agents, description, exists};
 pub use systemd::{DROP_IN, Systemd};

@@ -1,80 +1,77 @@
-//! What tools ask: blocking, with an end.
+//! Blocking queries for the command-line tools, each with a timeout.
 
-use std::fmt;
 use std::future::Future;
+use std::io;
 use std::time::Duration;
 
-use crate::bus::{Bus, Connection, Failed};
+use crate::bus::{Bus, CallError, Connection};
 use crate::systemd::{describe, is_unit_name, load_state, socket, unit_files, unit_name};
 
-/// The service manager cannot say.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unavailable(String);
-
-impl fmt::Display for Unavailable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "could not query systemd: {}", self.0)
-    }
+/// Why a query of systemd failed.
+#[derive(Debug, thiserror::Error)]
+pub enum QueryError {
+    #[error("could not query systemd: \"{0}\" is not a valid unit name")]
+    InvalidUnitName(String),
+    /// The async runtime could not be created.
+    #[error("could not query systemd: {0}")]
+    Runtime(io::Error),
+    #[error("could not query systemd: {0}")]
+    Call(CallError),
+    #[error("could not query systemd: no reply within {} s", .0.as_secs())]
+    TimedOut(Duration),
 }
 
-impl std::error::Error for Unavailable {}
-
-/// The units that can be resources, as Pacemaker names agents: services without
-/// their ending, templates with nothing behind their `@`; sorted without regard
-/// to case. Source: `crm_resource --list-agents systemd` of 2.1.5.
+/// The units that can be resources, named as Pacemaker names agents: services without the suffix
+/// `.service`, and templates ending in `@`. They are sorted ignoring case. Source: `crm_resource
+/// --list-agents systemd` of 2.1.5.
 ///
 /// # Errors
-/// When the bus or systemd does not answer in `time`.
-pub fn agents(time: Duration) -> Result<Vec<String>, Unavailable> {
-    let files = ask(time, async |bus| unit_files(&bus).await)?;
-    Ok(names(&files))
+/// The bus or systemd does not reply within `timeout`.
+pub fn agents(timeout: Duration) -> Result<Vec<String>, QueryError> {
+    let files = query(timeout, async |bus| unit_files(&bus).await)?;
+    Ok(agent_names(&files))
 }
 
-/// What a unit is, in its own words.
+/// The `Description` property of a unit.
 ///
 /// # Errors
-/// When the bus or systemd does not answer in `time`, or knows no such unit.
-pub fn description(agent: &str, time: Duration) -> Result<String, Unavailable> {
-    // A template is described by any of its instances.
+/// The bus or systemd does not reply within `timeout`, or does not know the unit.
+pub fn description(agent: &str, timeout: Duration) -> Result<String, QueryError> {
+    // A template cannot be loaded, so query an arbitrary instance of it.
     let unit = unit_name(agent).replace("@.", "@pacemaker.");
     if !is_unit_name(&unit) {
-        return Err(Unavailable(format!("\"{unit}\" is not a valid unit name")));
+        return Err(QueryError::InvalidUnitName(unit));
     }
-    ask(time, async move |bus| describe(&bus, &unit).await)
+    query(timeout, async move |bus| describe(&bus, &unit).await)
 }
 
-/// Whether systemd has a unit, or masks one.
+/// Whether a unit is loaded or masked.
 ///
 /// # Errors
-/// When the bus or systemd does not answer in `time`.
-pub fn exists(agent: &str, time: Duration) -> Result<bool, Unavailable> {
+/// The bus or systemd does not reply within `timeout`.
+pub fn exists(agent: &str, timeout: Duration) -> Result<bool, QueryError> {
     let unit = unit_name(agent).replace("@.", "@pacemaker.");
     if !is_unit_name(&unit) {
         return Ok(false);
     }
-    let state = ask(time, async move |bus| load_state(&bus, &unit).await)?;
+    let state = query(timeout, async move |bus| load_state(&bus, &unit).await)?;
     Ok(["loaded", "masked"].contains(&&*state))
 }
 
-fn ask<T, F: Future<Output = Result<T, Failed>>>(
-    time: Duration,
-    question: impl FnOnce(Connection) -> F,
-) -> Result<T, Unavailable> {
+fn query<T, F: Future<Output = Result<T, CallError>>>(
+    timeout: Duration,
+    run: impl FnOnce(Connection) -> F,
+) -> Result<T, QueryError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|why| Unavailable(why.to_string()))?;
-    let asked = runtime.block_on(async {
+    let runtime = runtime.map_err(QueryError::Runtime)?;
+    let result = runtime.block_on(async {
         let bus = Bus::new(socket());
-        tokio::time::timeout(time, async { question(bus.connection().await?).await }).await
+        tokio::time::timeout(timeout, async { run(bus.connection().await?).await }).await
     });
-    match asked {
-        Ok(Ok(answer)) => Ok(answer),
-        Ok(Err(Failed::Lost(why))) => Err(Unavailable(why)),
-        Ok(Err(Failed::Said { name, text })) => Err(Unavailable(format!("{text} ({name})"))),
-        Err(_) => Err(Unavailable(format!("no reply within {} s", time.as_secs()))),
-    }
+    result.map_err(|_| QueryError::TimedOut(timeout))?.map_err(QueryError::Call)
 }
 
-fn names(files: &[String]) -> Vec<String> {
+fn agent_names(files: &[String]) -> Vec<String> {
     let mut names: Vec<String> = files
         .iter()
         .filter_map(|file| {
@@ -82,7 +79,7 @@ fn names(files: &[String]) -> Vec<String> {
             if let Some(service) = name.strip_suffix(".service") {
                 return Some(service.to_owned());
             }
-            // Of other kinds, those that a unit's name keeps.
+            // Other unit types are listed with their suffix, if they can be resources.
             (unit_name(name) == name).then(|| name.to_owned())
         })
         .collect();
@@ -104,6 +101,6 @@ mod tests {
             "/etc/systemd/system/srv.mount",
         ]
         .map(String::from);
-        assert_eq!(names(&files), ["Bus", "getty@", "nginx", "srv.mount"]);
+        assert_eq!(agent_names(&files), ["Bus", "getty@", "nginx", "srv.mount"]);
     }
 }

@@ -1,21 +1,19 @@
-//! Messages of D-Bus: method calls as we send them, and whatever a bus sends.
+//! The D-Bus wire format: encodes method calls, and decodes any message.
 //!
-//! A message is a fixed head of 16 bytes, an array of header fields, and a body
-//! whose types its signature names. Every value is aligned to its size from the
-//! start of the message. Lengths and depths of what comes in are bounded before
-//! anything is kept. Source: the D-Bus Specification, "Message Protocol".
+//! A message has a fixed header of 16 bytes, an array of header fields, and a body whose types its
+//! signature lists. Every value is aligned to its size from the start of the message. The lengths
+//! and nesting of incoming data are checked before anything is stored. Source: the D-Bus
+//! Specification, "Message Protocol".
 
-use std::fmt;
-
-/// The longest message that is read, in bytes; a list of all units of a machine
-/// with ten thousand is a third of it.
-pub(crate) const MESSAGE_MAX: usize = 16 << 20;
-/// Bytes before the header fields, with the length of their array.
-pub(crate) const HEAD: usize = 16;
-/// Containers within containers.
-const DEPTH_MAX: u32 = 16;
+/// The size limit of an incoming message. A list of ten thousand units needs a third of it.
+pub(crate) const MAX_MESSAGE_BYTES: usize = 16 << 20;
+/// The length of the fixed header, which ends with the length of the array of fields.
+pub(crate) const HEADER_LEN: usize = 16;
+/// The nesting limit of containers.
+const MAX_DEPTH: u32 = 16;
 
 const METHOD_CALL: u8 = 1;
+const ERROR_REPLY: u8 = 3;
 const NO_AUTO_START: u8 = 2;
 
 mod field {
@@ -28,17 +26,40 @@ mod field {
     pub(super) const SIGNATURE: u8 = 8;
 }
 
-/// Why bytes are no message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Malformed(&'static str);
-
-impl fmt::Display for Malformed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "invalid D-Bus message: {}", self.0)
-    }
+/// Why a message cannot be decoded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum DecodeError {
+    #[error("unsupported protocol version")]
+    UnsupportedVersion,
+    #[error("size limit exceeded")]
+    TooLarge,
+    #[error("too short")]
+    TooShort,
+    #[error("length does not match the header")]
+    LengthMismatch,
+    #[error("unknown byte order")]
+    UnknownByteOrder,
+    #[error("length out of range")]
+    LengthOutOfRange,
+    #[error("truncated")]
+    Truncated,
+    #[error("string is not UTF-8")]
+    InvalidUtf8,
+    #[error("containers are nested too deeply")]
+    TooDeep,
+    #[error("variant has more than one type")]
+    InvalidVariant,
+    #[error("unknown type")]
+    UnknownType,
+    #[error("truncated array")]
+    TruncatedArray,
+    #[error("array exceeds its declared length")]
+    ArrayOverrun,
+    #[error("invalid signature")]
+    InvalidSignature,
 }
 
-/// A method call. All arguments of the calls that are made here are texts.
+/// A method call. Only string arguments are supported.
 #[derive(Clone, Debug)]
 pub(crate) struct Call<'a> {
     pub(crate) destination: &'a str,
@@ -49,17 +70,17 @@ pub(crate) struct Call<'a> {
 }
 
 impl Call<'_> {
-    /// Its bytes. `serial` is not 0.
-    pub(crate) fn bytes(&self, serial: u32) -> Vec<u8> {
-        let mut body = Out::default();
+    /// Encodes the call. `serial` must not be 0.
+    pub(crate) fn encode(&self, serial: u32) -> Vec<u8> {
+        let mut body = Encoder::default();
         for arg in self.args {
             body.text(arg);
         }
-        let mut out = Out::default();
+        let mut out = Encoder::default();
         out.bytes.extend([b'l', METHOD_CALL, NO_AUTO_START, 1]);
         out.u32(length(body.bytes.len()));
         out.u32(serial);
-        out.u32(0); // The length of the fields, once it is known.
+        out.u32(0); // The length of the fields, which is filled in below.
         let begin = out.bytes.len();
         out.field(field::PATH, "o", self.path);
         out.field(field::INTERFACE, "s", self.interface);
@@ -81,11 +102,11 @@ fn length(len: usize) -> u32 {
 }
 
 #[derive(Default)]
-struct Out {
+struct Encoder {
     bytes: Vec<u8>,
 }
 
-impl Out {
+impl Encoder {
     fn align(&mut self, to: usize) {
         self.bytes.resize(self.bytes.len().next_multiple_of(to), 0);
     }
@@ -115,20 +136,20 @@ impl Out {
     }
 }
 
-/// A value of a body, as far as somebody here looks at it.
+/// A decoded value. Only the distinctions that the callers need are kept.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Value {
-    /// Every kind of integer, and descriptors' numbers.
+    /// Any fixed-size type: an integer, a boolean, a descriptor index or the bits of a double.
     Number(u64),
-    /// Texts, paths and signatures.
+    /// A string, an object path or a signature.
     Text(String),
-    /// Arrays, structures, dictionary entries.
+    /// An array, a structure or a dictionary entry.
     List(Vec<Value>),
     Variant(Box<Value>),
 }
 
 impl Value {
-    /// A text, also within a variant.
+    /// The string, looking through variants.
     pub(crate) fn text(&self) -> Option<&str> {
         match self {
             Self::Text(text) => Some(text),
@@ -137,7 +158,7 @@ impl Value {
         }
     }
 
-    /// A number, also within a variant.
+    /// The number, looking through variants.
     pub(crate) fn number(&self) -> Option<u64> {
         match self {
             Self::Number(number) => Some(*number),
@@ -146,7 +167,7 @@ impl Value {
         }
     }
 
-    /// The elements of a list, also within a variant.
+    /// The elements of a container, looking through variants.
     pub(crate) fn list(&self) -> &[Value] {
         match self {
             Self::List(list) => list,
@@ -156,40 +177,41 @@ impl Value {
     }
 }
 
-/// A message that came in.
+/// An incoming message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Message {
-    /// Which of our calls it answers.
-    pub(crate) answers: Option<u32>,
-    /// The name of an error, if it is one.
+    /// The serial of the call that this message replies to.
+    pub(crate) reply_serial: Option<u32>,
+    /// The error name, if this is an error reply.
     pub(crate) error: Option<String>,
     pub(crate) body: Vec<Value>,
 }
 
-/// How long the message is that begins with this head.
-pub(crate) fn whole_length(head: &[u8; HEAD]) -> Result<usize, Malformed> {
-    let order = Order::of(head[0])?;
-    if head[3] != 1 {
-        return Err(Malformed("unsupported protocol version"));
+/// The total length of the message that starts with this header.
+pub(crate) fn message_len(header: &[u8; HEADER_LEN]) -> Result<usize, DecodeError> {
+    let order = ByteOrder::from_marker(header[0])?;
+    if header[3] != 1 {
+        return Err(DecodeError::UnsupportedVersion);
     }
-    let number = |at: usize| order.u32([head[at], head[at + 1], head[at + 2], head[at + 3]]);
+    let number =
+        |at: usize| order.u32([header[at], header[at + 1], header[at + 2], header[at + 3]]);
     let (body, fields) = (number(4) as usize, number(12) as usize);
-    if body > MESSAGE_MAX || fields > MESSAGE_MAX {
-        return Err(Malformed("size limit exceeded"));
+    if body > MAX_MESSAGE_BYTES || fields > MAX_MESSAGE_BYTES {
+        return Err(DecodeError::TooLarge);
     }
-    let whole = (HEAD + fields).next_multiple_of(8) + body;
-    if whole > MESSAGE_MAX { Err(Malformed("size limit exceeded")) } else { Ok(whole) }
+    let whole = (HEADER_LEN + fields).next_multiple_of(8) + body;
+    if whole > MAX_MESSAGE_BYTES { Err(DecodeError::TooLarge) } else { Ok(whole) }
 }
 
 impl Message {
-    /// Reads a whole message.
-    pub(crate) fn read(bytes: &[u8]) -> Result<Self, Malformed> {
-        let head = bytes.first_chunk::<HEAD>().ok_or(Malformed("too short"))?;
-        if whole_length(head)? != bytes.len() {
-            return Err(Malformed("length does not match the header"));
+    /// Decodes a complete message.
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let header = bytes.first_chunk::<HEADER_LEN>().ok_or(DecodeError::TooShort)?;
+        if message_len(header)? != bytes.len() {
+            return Err(DecodeError::LengthMismatch);
         }
-        let is_error = head[1] == 3;
-        let mut cursor = In { bytes, at: 12, order: Order::of(head[0])? };
+        let is_error = header[1] == ERROR_REPLY;
+        let mut cursor = Decoder { bytes, at: 12, order: ByteOrder::from_marker(header[0])? };
         let fields = cursor.values("a(yv)", 0)?;
         let field = |code: u8| {
             let all = fields.first().map_or(&[][..], Value::list).iter();
@@ -202,10 +224,10 @@ impl Message {
         cursor.align(8)?;
         let signature = field(field::SIGNATURE).and_then(Value::text).unwrap_or_default();
         let body = cursor.values(signature, 0)?;
-        let answers = field(field::REPLY_SERIAL).and_then(Value::number);
+        let reply_serial = field(field::REPLY_SERIAL).and_then(Value::number);
         let name = field(field::ERROR_NAME).and_then(Value::text).unwrap_or("an error");
         Ok(Self {
-            answers: answers.and_then(|number| u32::try_from(number).ok()),
+            reply_serial: reply_serial.and_then(|number| u32::try_from(number).ok()),
             error: is_error.then(|| name.to_owned()),
             body,
         })
@@ -213,17 +235,17 @@ impl Message {
 }
 
 #[derive(Clone, Copy)]
-enum Order {
+enum ByteOrder {
     Little,
     Big,
 }
 
-impl Order {
-    fn of(byte: u8) -> Result<Self, Malformed> {
+impl ByteOrder {
+    fn from_marker(byte: u8) -> Result<Self, DecodeError> {
         match byte {
             b'l' => Ok(Self::Little),
             b'B' => Ok(Self::Big),
-            _ => Err(Malformed("unknown byte order")),
+            _ => Err(DecodeError::UnknownByteOrder),
         }
     }
 
@@ -235,61 +257,61 @@ impl Order {
     }
 }
 
-struct In<'a> {
+struct Decoder<'a> {
     bytes: &'a [u8],
     at: usize,
-    order: Order,
+    order: ByteOrder,
 }
 
-impl In<'_> {
-    fn take(&mut self, len: usize) -> Result<&[u8], Malformed> {
-        let end = self.at.checked_add(len).ok_or(Malformed("length out of range"))?;
-        let taken = self.bytes.get(self.at..end).ok_or(Malformed("truncated"))?;
+impl Decoder<'_> {
+    fn take(&mut self, len: usize) -> Result<&[u8], DecodeError> {
+        let end = self.at.checked_add(len).ok_or(DecodeError::LengthOutOfRange)?;
+        let taken = self.bytes.get(self.at..end).ok_or(DecodeError::Truncated)?;
         self.at = end;
         Ok(taken)
     }
 
-    fn align(&mut self, to: usize) -> Result<(), Malformed> {
+    fn align(&mut self, to: usize) -> Result<(), DecodeError> {
         let gap = self.at.next_multiple_of(to) - self.at;
         self.take(gap).map(drop)
     }
 
-    /// An unsigned number of so many bytes.
-    fn number(&mut self, len: usize) -> Result<u64, Malformed> {
+    /// An unsigned integer of `len` bytes.
+    fn number(&mut self, len: usize) -> Result<u64, DecodeError> {
         self.align(len)?;
         let order = self.order;
         let raw = self.take(len)?;
         let fold = |number: u64, byte: &u8| number << 8 | u64::from(*byte);
         Ok(match order {
-            Order::Little => raw.iter().rev().fold(0, fold),
-            Order::Big => raw.iter().fold(0, fold),
+            ByteOrder::Little => raw.iter().rev().fold(0, fold),
+            ByteOrder::Big => raw.iter().fold(0, fold),
         })
     }
 
-    fn text(&mut self, len: usize) -> Result<String, Malformed> {
+    fn text(&mut self, len: usize) -> Result<String, DecodeError> {
         let text = self.take(len)?;
-        let text = std::str::from_utf8(text).map_err(|_| Malformed("string is not UTF-8"))?;
+        let text = std::str::from_utf8(text).map_err(|_| DecodeError::InvalidUtf8)?;
         let text = text.to_owned();
         self.take(1)?;
         Ok(text)
     }
 
-    /// The values of a signature.
-    fn values(&mut self, signature: &str, depth: u32) -> Result<Vec<Value>, Malformed> {
+    /// Decodes one value for each complete type of a signature.
+    fn values(&mut self, signature: &str, depth: u32) -> Result<Vec<Value>, DecodeError> {
         let mut rest = signature;
         let mut values = Vec::new();
         while !rest.is_empty() {
-            let (first, others) = split(rest)?;
+            let (first, others) = split_signature(rest)?;
             values.push(self.value(first, depth)?);
             rest = others;
         }
         Ok(values)
     }
 
-    /// One value of a complete type.
-    fn value(&mut self, kind: &str, depth: u32) -> Result<Value, Malformed> {
-        if depth > DEPTH_MAX {
-            return Err(Malformed("containers are nested too deeply"));
+    /// Decodes one value of a complete type.
+    fn value(&mut self, kind: &str, depth: u32) -> Result<Value, DecodeError> {
+        if depth > MAX_DEPTH {
+            return Err(DecodeError::TooDeep);
         }
         let inner = kind.get(1..kind.len().saturating_sub(1)).unwrap_or_default();
         Ok(match kind.as_bytes().first() {
@@ -308,9 +330,9 @@ impl In<'_> {
             Some(b'v') => {
                 let len = self.number(1)?;
                 let signature = self.text(usize::try_from(len).unwrap_or(usize::MAX))?;
-                let (first, others) = split(&signature)?;
+                let (first, others) = split_signature(&signature)?;
                 if !others.is_empty() {
-                    return Err(Malformed("variant has more than one type"));
+                    return Err(DecodeError::InvalidVariant);
                 }
                 Value::Variant(Box::new(self.value(first, depth + 1)?))
             }
@@ -319,24 +341,20 @@ impl In<'_> {
                 Value::List(self.values(inner, depth + 1)?)
             }
             Some(b'a') => self.array(&kind[1..], depth + 1)?,
-            _ => return Err(Malformed("unknown type")),
+            _ => return Err(DecodeError::UnknownType),
         })
     }
 
-    fn array(&mut self, of: &str, depth: u32) -> Result<Value, Malformed> {
+    fn array(&mut self, element_type: &str, depth: u32) -> Result<Value, DecodeError> {
         let len = usize::try_from(self.number(4)?).unwrap_or(usize::MAX);
-        self.align(alignment(of))?;
+        self.align(alignment(element_type))?;
         let end = self.at.checked_add(len).filter(|end| *end <= self.bytes.len());
-        let end = end.ok_or(Malformed("truncated array"))?;
+        let end = end.ok_or(DecodeError::TruncatedArray)?;
         let mut list = Vec::new();
         while self.at < end {
-            list.push(self.value(of, depth)?);
+            list.push(self.value(element_type, depth)?);
         }
-        if self.at == end {
-            Ok(Value::List(list))
-        } else {
-            Err(Malformed("array exceeds its declared length"))
-        }
+        if self.at == end { Ok(Value::List(list)) } else { Err(DecodeError::ArrayOverrun) }
     }
 }
 
@@ -349,9 +367,9 @@ fn alignment(kind: &str) -> usize {
     }
 }
 
-/// The first complete type of a signature, and what follows.
-fn split(signature: &str) -> Result<(&str, &str), Malformed> {
-    let broken = Malformed("invalid signature");
+/// Splits a signature after its first complete type.
+fn split_signature(signature: &str) -> Result<(&str, &str), DecodeError> {
+    let broken = DecodeError::InvalidSignature;
     let bytes = signature.as_bytes();
     let arrays = bytes.iter().take_while(|byte| **byte == b'a').count();
     let mut open = 0_usize;
@@ -373,11 +391,11 @@ fn split(signature: &str) -> Result<(&str, &str), Malformed> {
 mod tests {
     use super::*;
 
-    /// A reply as systemd sends it: a variant with a text.
+    /// A reply in systemd's form: a variant that holds a structure.
     fn reply() -> Vec<u8> {
-        let mut out = Out::default();
+        let mut out = Encoder::default();
         out.bytes.extend([b'l', 2, 1, 1]);
-        let mut body = Out::default();
+        let mut body = Encoder::default();
         body.signature("(su)");
         body.align(8);
         body.text("active");
@@ -388,7 +406,7 @@ mod tests {
         out.bytes.extend([field::REPLY_SERIAL, 1, b'u', 0]);
         out.u32(3);
         out.field(field::SIGNATURE, "g", "v");
-        let fields = length(out.bytes.len() - HEAD);
+        let fields = length(out.bytes.len() - HEADER_LEN);
         out.bytes[12..16].copy_from_slice(&fields.to_le_bytes());
         out.align(8);
         out.bytes.extend(body.bytes);
@@ -397,8 +415,8 @@ mod tests {
 
     #[test]
     fn replies_are_read() {
-        let message = Message::read(&reply()).expect("a message");
-        assert_eq!((message.answers, message.error), (Some(3), None));
+        let message = Message::decode(&reply()).expect("a message");
+        assert_eq!((message.reply_serial, message.error), (Some(3), None));
         let [Value::Variant(inner)] = &message.body[..] else { panic!("one variant") };
         assert_eq!(inner.list()[0].text(), Some("active"));
         assert_eq!(inner.list()[1].number(), Some(7));
@@ -413,21 +431,21 @@ mod tests {
             member: "StartUnit",
             args: &["x.service", "replace"],
         };
-        let bytes = call.bytes(5);
-        let message = Message::read(&bytes).expect("a message");
+        let bytes = call.encode(5);
+        let message = Message::decode(&bytes).expect("a message");
         let texts: Vec<_> = message.body.iter().filter_map(Value::text).collect();
         assert_eq!(texts, ["x.service", "replace"]);
-        let none = Call { args: &[], ..call }.bytes(6);
-        assert_eq!(Message::read(&none).map(|message| message.body), Ok(Vec::new()));
+        let none = Call { args: &[], ..call }.encode(6);
+        assert_eq!(Message::decode(&none).map(|message| message.body), Ok(Vec::new()));
     }
 
     #[test]
     fn signatures_are_split_into_types() {
-        assert_eq!(split("sa(ss)u"), Ok(("s", "a(ss)u")));
-        assert_eq!(split("a(ss)u"), Ok(("a(ss)", "u")));
-        assert_eq!(split("aa{sv}"), Ok(("aa{sv}", "")));
+        assert_eq!(split_signature("sa(ss)u"), Ok(("s", "a(ss)u")));
+        assert_eq!(split_signature("a(ss)u"), Ok(("a(ss)", "u")));
+        assert_eq!(split_signature("aa{sv}"), Ok(("aa{sv}", "")));
         for broken in ["a", "(s", "}", "a(", ")", "1"] {
-            assert!(split(broken).is_err(), "{broken}");
+            assert!(split_signature(broken).is_err(), "{broken}");
         }
     }
 
@@ -435,7 +453,7 @@ mod tests {
     fn hostile_bytes_are_refused_without_panic_or_much_memory() {
         let good = reply();
         for cut in 0..good.len() {
-            assert!(Message::read(&good[..cut]).is_err(), "{cut}");
+            assert!(Message::decode(&good[..cut]).is_err(), "{cut}");
         }
         let mut state = 0x9e37_79b9_7f4a_7c15_u64;
         for _ in 0..20_000 {
@@ -447,13 +465,14 @@ mod tests {
                 let at = usize::try_from(state % good.len() as u64).unwrap_or(0);
                 bytes[at] = state.to_le_bytes()[5];
             }
-            let _ = Message::read(&bytes);
+            let _ = Message::decode(&bytes);
         }
-        let deep = In { bytes: &[1; 4096], at: 0, order: Order::Little }.value(&"a".repeat(300), 0);
+        let deep = Decoder { bytes: &[1; 4096], at: 0, order: ByteOrder::Little }
+            .value(&"a".repeat(300), 0);
         assert!(deep.is_err());
-        let mut huge = [0; HEAD];
+        let mut huge = [0; HEADER_LEN];
         huge[..4].copy_from_slice(b"l\x02\x00\x01");
         huge[4..8].fill(0xff);
-        assert!(whole_length(&huge).is_err());
+        assert!(message_len(&huge).is_err());
     }
 }

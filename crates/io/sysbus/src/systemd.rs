@@ -1,11 +1,11 @@
-//! systemd: one question or order, as calls on the bus and a file.
+//! Executes a [`UnitCall`] as D-Bus calls to systemd, and maintains the unit's drop-in file.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use sansio::edge::{UnitAnswer, UnitCall, UnitRefusal, UnitState, UnitVerb};
 
-use crate::bus::{Bus, Connection, Failed};
+use crate::bus::{Bus, CallError, Connection};
 use crate::message::{Call, Value};
 
 const SYSTEMD: &str = "org.freedesktop.systemd1";
@@ -15,38 +15,38 @@ const UNIT: &str = "org.freedesktop.systemd1.Unit";
 const SERVICE: &str = "org.freedesktop.systemd1.Service";
 const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 
-/// What is said of a unit that has no object.
-const NO_NAME: &str = "org.freedesktop.systemd1.InvalidName";
+/// The error that is reported for a unit that cannot be loaded.
+const INVALID_NAME: &str = "org.freedesktop.systemd1.InvalidName";
 
-/// The name of our drop-in, within `UNIT.d`.
+/// The file name of Pacemaker's drop-in within `UNIT.d`.
 pub const DROP_IN: &str = "50-pacemaker.conf";
-/// Where drop-ins are that a reboot forgets.
-const DROP_INS: &str = "/run/systemd/system";
-/// Where the bus is, unless the environment says otherwise.
+/// The directory of runtime drop-ins, which do not survive a reboot.
+const DROP_IN_ROOT: &str = "/run/systemd/system";
+/// The default address of the system bus.
 const SOCKET: &str = "/run/dbus/system_bus_socket";
-/// Names the bus: `unix:path=/...`.
+/// Overrides that address, in the form `unix:path=/...`.
 const ADDRESS_VARIABLE: &str = "DBUS_SYSTEM_BUS_ADDRESS";
 
-/// Kinds of units that are resources; every other name is that of a service.
-const KINDS: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
+/// The unit types that can be resources.
+const UNIT_SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
 
-/// A unit's whole name: without a known kind at its end it is a service.
+/// The full unit name for an agent. A name without a known suffix is a service.
 pub(crate) fn unit_name(agent: &str) -> String {
-    if KINDS.iter().any(|kind| agent.ends_with(kind)) {
+    if UNIT_SUFFIXES.iter().any(|kind| agent.ends_with(kind)) {
         agent.to_owned()
     } else {
         format!("{agent}.service")
     }
 }
 
-/// Whether systemd would take this for a name. It is also that of a folder, so
-/// nothing else may be one.
+/// Whether systemd would accept this unit name. The name also becomes a directory name, so this
+/// check prevents path traversal.
 pub(crate) fn is_unit_name(name: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || ":-_.\\@".contains(c);
     name.len() < 256 && !name.starts_with(['.', '@']) && name.chars().all(is_allowed)
 }
 
-/// Where the system's bus listens.
+/// The path of the system bus's socket.
 pub(crate) fn socket() -> PathBuf {
     let address = std::env::var(ADDRESS_VARIABLE).unwrap_or_default();
     let paths = address.split(';').filter_map(|one| one.strip_prefix("unix:path="));
@@ -54,8 +54,8 @@ pub(crate) fn socket() -> PathBuf {
     path.filter(|path| !path.is_empty()).unwrap_or(SOCKET).into()
 }
 
-/// The service manager of this machine. It is connected to when it is asked
-/// something, again after it or the bus was gone.
+/// The local systemd. The bus connection is opened at the first call, and again after it has
+/// closed.
 #[derive(Debug)]
 pub struct Systemd {
     bus: Bus,
@@ -64,37 +64,36 @@ pub struct Systemd {
 
 impl Default for Systemd {
     fn default() -> Self {
-        Self { bus: Bus::new(socket()), drop_ins: DROP_INS.into() }
+        Self { bus: Bus::new(socket()), drop_ins: DROP_IN_ROOT.into() }
     }
 }
 
 impl Systemd {
-    /// Another bus, with the drop-ins elsewhere.
+    /// Uses another bus and another directory for drop-ins.
     pub fn at(socket: PathBuf, drop_ins: PathBuf) -> Self {
         Self { bus: Bus::new(socket), drop_ins }
     }
 
-    /// Answers a question or carries out an order. The call's time is the
-    /// caller's to keep.
+    /// Executes a call. The caller must enforce the call's timeout.
     pub async fn perform(&self, call: UnitCall) -> UnitAnswer {
         let UnitCall { unit, verb, .. } = call;
         if !is_unit_name(&unit) {
-            let why = format!("\"{unit}\" is not a valid unit name");
-            return UnitAnswer::Refused(UnitRefusal::NoName(why));
+            let reason = format!("\"{unit}\" is not a valid unit name");
+            return UnitAnswer::Refused(UnitRefusal::NoName(reason));
         }
-        let done = match verb {
-            UnitVerb::Look => self.look(&unit).await.map(UnitAnswer::State),
+        let result = match verb {
+            UnitVerb::Look => self.unit_state(&unit).await.map(UnitAnswer::State),
             UnitVerb::Start { drop_in } => self.start(&unit, &drop_in).await,
             UnitVerb::Stop => self.stop(&unit).await,
             UnitVerb::Restart => self.restart(&unit).await,
         };
-        done.unwrap_or_else(|failed| UnitAnswer::Refused(refusal(failed)))
+        result.unwrap_or_else(|error| UnitAnswer::Refused(to_refusal(error)))
     }
 
-    async fn look(&self, unit: &str) -> Result<UnitState, Failed> {
+    async fn unit_state(&self, unit: &str) -> Result<UnitState, CallError> {
         let bus = self.bus.connection().await?;
         let path = load(&bus, unit).await?;
-        // Asked in one go: they are of one moment, or nearly so.
+        // Send all requests before waiting, so that the values are from nearly the same moment.
         let load = property(&bus, &path, UNIT, "LoadState").await?;
         let job = property(&bus, &path, UNIT, "Job").await?;
         let active = property(&bus, &path, UNIT, "ActiveState").await?;
@@ -105,73 +104,78 @@ impl Systemd {
             None
         };
         let text = |values: Vec<Value>| values.first().and_then(Value::text).map(str::to_owned);
-        let job = job.get().await?;
+        let job = job.wait().await?;
         let job = job.first().and_then(|pair| pair.list().first()?.number());
-        let mut active = text(active.get().await?).unwrap_or_default();
-        if active == "failed" && kind.is_some() && is_still_ending(&bus, unit, &path).await? {
+        let mut active = text(active.wait().await?).unwrap_or_default();
+        if active == "failed" && kind.is_some() && has_leftover_processes(&bus, unit, &path).await?
+        {
             active = "deactivating".to_owned();
         }
         Ok(UnitState {
-            load: text(load.get().await?).unwrap_or_default(),
+            load: text(load.wait().await?).unwrap_or_default(),
             has_job: job.is_some_and(|number| number != 0),
             active,
-            description: text(description.get().await?).unwrap_or_default(),
+            description: text(description.wait().await?).unwrap_or_default(),
             kind: match kind {
-                Some(kind) => text(kind.get().await?).unwrap_or_default(),
+                Some(kind) => text(kind.wait().await?).unwrap_or_default(),
                 None => String::new(),
             },
         })
     }
 
-    async fn start(&self, unit: &str, drop_in: &str) -> Result<UnitAnswer, Failed> {
+    async fn start(&self, unit: &str, drop_in: &str) -> Result<UnitAnswer, CallError> {
         let bus = self.bus.connection().await?;
-        // Only what has a name gets a drop-in.
+        // Load first, so that a unit that systemd rejects gets no drop-in.
         let path = load(&bus, unit).await?;
-        let changed = put(&self.drop_ins, unit, drop_in).unwrap_or_else(|why| {
-            // As the reference: the order it makes matters at a shutdown only.
-            tracing::error!("Cannot write the drop-in of systemd unit {unit}: {why}");
+        let changed = write_drop_in(&self.drop_ins, unit, drop_in).unwrap_or_else(|error| {
+            // Start anyway, as Pacemaker does. The drop-in's ordering matters only at shutdown.
+            tracing::error!("Cannot write the drop-in of systemd unit {unit}: {error}");
             false
         });
         if changed || needs_reload(&bus, &path).await? {
             reload(&bus, unit).await?;
         }
-        order(&bus, "StartUnit", unit).await
+        queue_job(&bus, "StartUnit", unit).await
     }
 
-    async fn stop(&self, unit: &str) -> Result<UnitAnswer, Failed> {
+    async fn stop(&self, unit: &str) -> Result<UnitAnswer, CallError> {
         let bus = self.bus.connection().await?;
         load(&bus, unit).await?;
-        let gone = take_away(&self.drop_ins, unit).unwrap_or_else(|why| {
-            tracing::warn!("Cannot remove the drop-in of systemd unit {unit}: {why}");
+        let was_removed = remove_drop_in(&self.drop_ins, unit).unwrap_or_else(|error| {
+            tracing::warn!("Cannot remove the drop-in of systemd unit {unit}: {error}");
             false
         });
-        if gone {
+        if was_removed {
             reload(&bus, unit).await?;
         }
-        order(&bus, "StopUnit", unit).await
+        queue_job(&bus, "StopUnit", unit).await
     }
 
-    async fn restart(&self, unit: &str) -> Result<UnitAnswer, Failed> {
+    async fn restart(&self, unit: &str) -> Result<UnitAnswer, CallError> {
         let bus = self.bus.connection().await?;
         load(&bus, unit).await?;
-        order(&bus, "RestartUnit", unit).await
+        queue_job(&bus, "RestartUnit", unit).await
     }
 }
 
 /// [EXE-14] Whether systemd has given up on processes of a failed service that its stop should
 /// have ended. With `KillMode=process` or `none`, some may be meant to stay.
-async fn is_still_ending(bus: &Connection, unit: &str, path: &str) -> Result<bool, Failed> {
+async fn has_leftover_processes(
+    bus: &Connection,
+    unit: &str,
+    path: &str,
+) -> Result<bool, CallError> {
     let processes = match bus.call(&manager("GetUnitProcesses", &[unit])).await {
         // systemd may have unloaded the unit meanwhile.
-        Err(Failed::Said { name, .. }) if !is_away(&name) => return Ok(false),
-        answered => answered?,
+        Err(CallError::ErrorReply { name, .. }) if !is_unreachable(&name) => return Ok(false),
+        result => result?,
     };
     if processes.first().is_none_or(|all| all.list().is_empty()) {
         return Ok(false);
     }
-    let mode = property(bus, path, SERVICE, "KillMode").await?.get().await?;
-    let result = property(bus, path, SERVICE, "Result").await?.get().await?;
-    let kills = property(bus, path, SERVICE, "SendSIGKILL").await?.get().await?;
+    let mode = property(bus, path, SERVICE, "KillMode").await?.wait().await?;
+    let result = property(bus, path, SERVICE, "Result").await?.wait().await?;
+    let kills = property(bus, path, SERVICE, "SendSIGKILL").await?.wait().await?;
     let has_timed_out = result.first().and_then(Value::text) == Some("timeout");
     Ok(match mode.first().and_then(Value::text) {
         Some("process") => has_timed_out && kills.first().and_then(Value::number) == Some(0),
@@ -180,8 +184,8 @@ async fn is_still_ending(bus: &Connection, unit: &str, path: &str) -> Result<boo
     })
 }
 
-/// Gives an order in place of those that wait for the unit.
-async fn order(bus: &Connection, member: &str, unit: &str) -> Result<UnitAnswer, Failed> {
+/// Queues a job in mode `replace`, which cancels conflicting jobs of the unit.
+async fn queue_job(bus: &Connection, member: &str, unit: &str) -> Result<UnitAnswer, CallError> {
     bus.call(&manager(member, &[unit, "replace"])).await?;
     Ok(UnitAnswer::Accepted)
 }
@@ -190,18 +194,19 @@ fn manager<'a>(member: &'a str, args: &'a [&'a str]) -> Call<'a> {
     Call { destination: SYSTEMD, path: MANAGER_PATH, interface: MANAGER, member, args }
 }
 
-/// The path of a unit's object; a unit whose file is missing has one too.
-pub(crate) async fn load(bus: &Connection, unit: &str) -> Result<String, Failed> {
+/// Loads a unit and returns its object path. A unit whose file is missing has one too.
+pub(crate) async fn load(bus: &Connection, unit: &str) -> Result<String, CallError> {
     let values = match bus.call(&manager("LoadUnit", &[unit])).await {
-        // What has no object can be no name: systemd loads what it does not find.
-        Err(Failed::Said { name, text }) if !is_away(&name) => {
-            return Err(Failed::Said { name: NO_NAME.into(), text });
+        // systemd creates an object even for a unit that it cannot find, so an error means that the
+        // name is invalid.
+        Err(CallError::ErrorReply { name, text }) if !is_unreachable(&name) => {
+            return Err(CallError::ErrorReply { name: INVALID_NAME.into(), text });
         }
-        answered => answered?,
+        result => result?,
     };
     let path = values.first().and_then(Value::text);
-    path.map(str::to_owned).ok_or_else(|| Failed::Said {
-        name: NO_NAME.into(),
+    path.map(str::to_owned).ok_or_else(|| CallError::ErrorReply {
+        name: INVALID_NAME.into(),
         text: "the LoadUnit reply has no object path".into(),
     })
 }
@@ -211,48 +216,48 @@ pub(crate) async fn property(
     path: &str,
     interface: &str,
     name: &str,
-) -> Result<crate::bus::Answer, Failed> {
+) -> Result<crate::bus::PendingReply, CallError> {
     let args = [interface, name];
     let call =
         Call { destination: SYSTEMD, path, interface: PROPERTIES, member: "Get", args: &args };
-    bus.ask(&call).await
+    bus.send(&call).await
 }
 
-/// What a unit is, for people.
-pub(crate) async fn describe(bus: &Connection, unit: &str) -> Result<String, Failed> {
-    text_of(bus, unit, "Description").await
+/// A unit's `Description`.
+pub(crate) async fn describe(bus: &Connection, unit: &str) -> Result<String, CallError> {
+    string_property(bus, unit, "Description").await
 }
 
-/// Whether a unit's file was found and read.
-pub(crate) async fn load_state(bus: &Connection, unit: &str) -> Result<String, Failed> {
-    text_of(bus, unit, "LoadState").await
+/// A unit's `LoadState`, which shows whether its file was found and parsed.
+pub(crate) async fn load_state(bus: &Connection, unit: &str) -> Result<String, CallError> {
+    string_property(bus, unit, "LoadState").await
 }
 
-async fn text_of(bus: &Connection, unit: &str, name: &str) -> Result<String, Failed> {
+async fn string_property(bus: &Connection, unit: &str, name: &str) -> Result<String, CallError> {
     let path = load(bus, unit).await?;
-    let values = property(bus, &path, UNIT, name).await?.get().await?;
+    let values = property(bus, &path, UNIT, name).await?.wait().await?;
     Ok(values.first().and_then(Value::text).unwrap_or_default().to_owned())
 }
 
-/// The files of all units.
-pub(crate) async fn unit_files(bus: &Connection) -> Result<Vec<String>, Failed> {
+/// The paths of all unit files.
+pub(crate) async fn unit_files(bus: &Connection) -> Result<Vec<String>, CallError> {
     let values = bus.call(&manager("ListUnitFiles", &[])).await?;
     let all = values.first().map_or(&[][..], Value::list).iter();
     Ok(all.filter_map(|file| file.list().first()?.text().map(str::to_owned)).collect())
 }
 
-/// Whether systemd has not read what stands in the unit's files: a drop-in whose
-/// writer was killed before he could say so.
-async fn needs_reload(bus: &Connection, path: &str) -> Result<bool, Failed> {
-    let values = property(bus, path, UNIT, "NeedDaemonReload").await?.get().await?;
+/// Whether the unit's files have changed since systemd read them. That happens if an earlier
+/// executor was killed between writing the drop-in and reloading.
+async fn needs_reload(bus: &Connection, path: &str) -> Result<bool, CallError> {
+    let values = property(bus, path, UNIT, "NeedDaemonReload").await?.wait().await?;
     Ok(values.first().and_then(Value::number) == Some(1))
 }
 
-/// Has systemd read all files anew. Where it does not want to, the order that
-/// follows is carried out all the same, with the settings that it knows.
-async fn reload(bus: &Connection, unit: &str) -> Result<(), Failed> {
+/// Makes systemd reload all unit files. If it refuses, the job that follows still runs, with the
+/// old settings.
+async fn reload(bus: &Connection, unit: &str) -> Result<(), CallError> {
     match bus.call(&manager("Reload", &[])).await {
-        Err(Failed::Said { name, text }) if !is_away(&name) => {
+        Err(CallError::ErrorReply { name, text }) if !is_unreachable(&name) => {
             tracing::warn!("Could not reload systemd for the drop-in of {unit}: {text}");
             Ok(())
         }
@@ -260,10 +265,10 @@ async fn reload(bus: &Connection, unit: &str) -> Result<(), Failed> {
     }
 }
 
-/// Errors that the bus gives in systemd's place.
-fn is_away(name: &str) -> bool {
+/// Whether the error comes from the bus, because systemd could not be reached.
+fn is_unreachable(name: &str) -> bool {
     let of_bus = name.strip_prefix("org.freedesktop.DBus.Error.").unwrap_or_default();
-    let away = [
+    let unreachable = [
         "ServiceUnknown",
         "NameHasNoOwner",
         "NoReply",
@@ -272,18 +277,20 @@ fn is_away(name: &str) -> bool {
         "TimedOut",
         "LimitsExceeded",
     ];
-    away.contains(&of_bus)
+    unreachable.contains(&of_bus)
 }
 
-fn refusal(failed: Failed) -> UnitRefusal {
-    match failed {
-        Failed::Lost(why) => UnitRefusal::Unreachable(why),
-        Failed::Said { name, text } if is_away(&name) => UnitRefusal::Unreachable(text),
-        Failed::Said { name, text } => {
-            let own = name.strip_prefix("org.freedesktop.systemd1.").unwrap_or_default();
-            if name == NO_NAME {
+fn to_refusal(error: CallError) -> UnitRefusal {
+    match error {
+        CallError::Disconnected(reason) => UnitRefusal::Unreachable(reason),
+        CallError::ErrorReply { name, text } if is_unreachable(&name) => {
+            UnitRefusal::Unreachable(text)
+        }
+        CallError::ErrorReply { name, text } => {
+            let systemd_error = name.strip_prefix("org.freedesktop.systemd1.").unwrap_or_default();
+            if name == INVALID_NAME {
                 UnitRefusal::NoName(text)
-            } else if ["LoadFailed", "NoSuchUnit"].contains(&own) {
+            } else if ["LoadFailed", "NoSuchUnit"].contains(&systemd_error) {
                 UnitRefusal::NoSuchUnit(text)
             } else {
                 UnitRefusal::Other(format!("{text} ({name})"))
@@ -292,50 +299,50 @@ fn refusal(failed: Failed) -> UnitRefusal {
     }
 }
 
-fn folder(drop_ins: &Path, unit: &str) -> PathBuf {
+fn unit_directory(drop_ins: &Path, unit: &str) -> PathBuf {
     drop_ins.join(format!("{unit}.d"))
 }
 
-/// Puts our drop-in in place; whether that changed anything. In `/run`, which is
-/// memory: the loop may wait for it.
-fn put(drop_ins: &Path, unit: &str, text: &str) -> io::Result<bool> {
+/// Writes the drop-in, and returns whether that changed it. The I/O blocks the event loop, which is
+/// acceptable because `/run` is in memory.
+fn write_drop_in(drop_ins: &Path, unit: &str, text: &str) -> io::Result<bool> {
     use std::io::Write;
     use std::os::unix::fs::PermissionsExt;
 
-    let folder = folder(drop_ins, unit);
-    let file = folder.join(DROP_IN);
-    if std::fs::read(&file).is_ok_and(|now| now == text.as_bytes()) {
+    let directory = unit_directory(drop_ins, unit);
+    let file = directory.join(DROP_IN);
+    if std::fs::read(&file).is_ok_and(|current| current == text.as_bytes()) {
         return Ok(false);
     }
-    std::fs::create_dir_all(&folder)?;
-    // systemd reads *.conf alone: half a file is never one.
-    let half = folder.join(format!("{DROP_IN}.new"));
-    match std::fs::remove_file(&half) {
-        Err(why) if why.kind() != io::ErrorKind::NotFound => return Err(why),
+    std::fs::create_dir_all(&directory)?;
+    // systemd reads only `*.conf`, so it never sees a partly written file.
+    let temporary = directory.join(format!("{DROP_IN}.new"));
+    match std::fs::remove_file(&temporary) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
     }
     let mut options = std::fs::OpenOptions::new();
-    let mut new = options.write(true).create_new(true).open(&half)?;
+    let mut new = options.write(true).create_new(true).open(&temporary)?;
     new.write_all(text.as_bytes())?;
-    // Whatever our mask of modes is: systemd complains of files that others cannot read.
-    for (path, mode) in [(&folder, 0o755), (&half, 0o644)] {
+    // Override the umask, because systemd warns about files that are not world-readable.
+    for (path, mode) in [(&directory, 0o755), (&temporary, 0o644)] {
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))?;
     }
-    std::fs::rename(&half, &file)?;
+    std::fs::rename(&temporary, &file)?;
     Ok(true)
 }
 
-/// Takes our drop-in away; whether there was one.
-fn take_away(drop_ins: &Path, unit: &str) -> io::Result<bool> {
-    let folder = folder(drop_ins, unit);
-    match std::fs::remove_file(folder.join(DROP_IN)) {
+/// Removes the drop-in, and returns whether it existed.
+fn remove_drop_in(drop_ins: &Path, unit: &str) -> io::Result<bool> {
+    let directory = unit_directory(drop_ins, unit);
+    match std::fs::remove_file(directory.join(DROP_IN)) {
         Ok(()) => {
-            // Others may have drop-ins there.
-            let _ = std::fs::remove_dir(&folder);
+            // This fails, as intended, if the directory has other drop-ins.
+            let _ = std::fs::remove_dir(&directory);
             Ok(true)
         }
-        Err(why) if why.kind() == io::ErrorKind::NotFound => Ok(false),
-        Err(why) => Err(why),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(error),
     }
 }
 
@@ -362,30 +369,31 @@ mod tests {
 
     #[test]
     fn drop_ins_come_once_and_go() {
-        let root = std::env::temp_dir().join(format!("sysbus-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let root = temporary.path().join("system");
         let file = root.join("x.service.d").join(DROP_IN);
-        assert!(put(&root, "x.service", "[Unit]\n").expect("written"));
-        assert!(!put(&root, "x.service", "[Unit]\n").expect("the same"));
-        assert!(put(&root, "x.service", "[Unit]\n#\n").expect("another"));
+        assert!(write_drop_in(&root, "x.service", "[Unit]\n").expect("written"));
+        assert!(!write_drop_in(&root, "x.service", "[Unit]\n").expect("the same"));
+        assert!(write_drop_in(&root, "x.service", "[Unit]\n#\n").expect("another"));
         assert_eq!(std::fs::read_to_string(&file).expect("there"), "[Unit]\n#\n");
-        assert!(take_away(&root, "x.service").expect("removed"));
-        assert!(!take_away(&root, "x.service").expect("not there"));
+        assert!(remove_drop_in(&root, "x.service").expect("removed"));
+        assert!(!remove_drop_in(&root, "x.service").expect("not there"));
         assert!(!root.join("x.service.d").exists());
-        let _ = std::fs::remove_dir(&root);
     }
 
     #[test]
     fn errors_are_told_apart() {
-        let said = |name: &str| refusal(Failed::Said { name: name.into(), text: "t".into() });
+        let convert =
+            |name: &str| to_refusal(CallError::ErrorReply { name: name.into(), text: "t".into() });
         assert_eq!(
-            said("org.freedesktop.systemd1.NoSuchUnit"),
+            convert("org.freedesktop.systemd1.NoSuchUnit"),
             UnitRefusal::NoSuchUnit("t".into())
         );
         assert_eq!(
-            said("org.freedesktop.DBus.Error.NoReply"),
+            convert("org.freedesktop.DBus.Error.NoReply"),
             UnitRefusal::Unreachable("t".into())
         );
         let masked = "org.freedesktop.systemd1.UnitMasked";
-        assert_eq!(said(masked), UnitRefusal::Other(format!("t ({masked})")));
+        assert_eq!(convert(masked), UnitRefusal::Other(format!("t ({masked})")));
     }
 }

@@ -39,7 +39,8 @@ impl Client {
         socket.set_nodelay(true)?;
         socket.set_nonblocking(true)?;
         let mut client = Self { socket, connection, last_id: 0 };
-        let deadline = after(timeout.saturating_sub(started.elapsed()).min(HANDSHAKE_TIMEOUT));
+        let deadline =
+            deadline_after(timeout.saturating_sub(started.elapsed()).min(HANDSHAKE_TIMEOUT));
         loop {
             let is_complete = client.connection.handshake()?;
             client.flush(deadline)?;
@@ -58,7 +59,7 @@ impl Client {
     pub fn send(&mut self, text: &[u8], timeout: Duration) -> Result<(), Error> {
         self.last_id += 1;
         self.connection.send(self.last_id, text.to_vec())?;
-        self.flush(after(timeout))
+        self.flush(deadline_after(timeout))
     }
 
     /// Waits for the next message. `None` means that the time ran out; a partial message is kept
@@ -67,7 +68,7 @@ impl Client {
     /// # Errors
     /// The stream has ended or failed.
     pub fn receive(&mut self, timeout: Option<Duration>) -> Result<Option<Vec<u8>>, Error> {
-        let deadline = timeout.and_then(after);
+        let deadline = timeout.and_then(deadline_after);
         loop {
             if let Some(message) = self.connection.next_message()? {
                 return Ok(Some(message.text));
@@ -106,8 +107,9 @@ impl Client {
     fn wait(&self, events: PollFlags, deadline: Option<Instant>) -> io::Result<bool> {
         loop {
             let timeout = deadline.map_or(PollTimeout::NONE, |deadline| {
-                let left = deadline.saturating_duration_since(Instant::now());
-                PollTimeout::try_from(left.as_micros().div_ceil(1000)).unwrap_or(PollTimeout::MAX)
+                let remaining = deadline.saturating_duration_since(Instant::now());
+                PollTimeout::try_from(remaining.as_micros().div_ceil(1000))
+                    .unwrap_or(PollTimeout::MAX)
             });
             match poll(&mut [PollFd::new(self.socket.as_fd(), events)], timeout) {
                 Err(Errno::EINTR) => {}
@@ -128,13 +130,13 @@ impl Drop for Client {
         if self.connection.unsent_bytes() == 0 {
             // Without the closing alert, upstream's server logs an error.
             self.connection.close();
-            let _ = self.flush(after(Duration::ZERO));
+            let _ = self.flush(deadline_after(Duration::ZERO));
         }
     }
 }
 
-/// The deadline for a timeout. One that is too far away to represent is none.
-fn after(timeout: Duration) -> Option<Instant> {
+/// The deadline for a timeout, or `None` if it is too far away to represent.
+fn deadline_after(timeout: Duration) -> Option<Instant> {
     Instant::now().checked_add(timeout)
 }
 

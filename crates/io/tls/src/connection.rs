@@ -1,4 +1,4 @@
-//! One end of a stream, between its messages and the bytes of its socket.
+//! One end of a stream. It converts between messages and socket bytes, but does no I/O itself.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -21,10 +21,10 @@ const WRITE_BYTES: usize = 64 << 10;
 /// A handshake needs a small fraction of this, even with a chain of certificates.
 const MAX_HANDSHAKE_BYTES: usize = 64 << 10;
 
-/// A certificate that expires within this time draws a warning.
+/// A certificate that expires within this time causes a warning.
 const EXPIRY_WARNING_DAYS: i64 = 30;
 
-const ANONYMOUS: &str = "Anonymous TLS does not authenticate this server, so a man in the middle \
+const ANONYMOUS_WARNING: &str = "Anonymous TLS does not authenticate this server, so a man in the middle \
     can read passwords; configure certificates or pre-shared keys";
 
 /// Which end of the stream this is.
@@ -42,7 +42,7 @@ pub enum Role {
 /// calls [`Connection::handshake`] until that is complete, and from then on
 /// [`Connection::next_message`] until that needs more input.
 pub struct Connection {
-    /// None on a clear-text stream.
+    /// `None` on a clear-text stream.
     session: Option<Session>,
     /// What the administrator should check if the handshake fails.
     advice: String,
@@ -137,7 +137,7 @@ impl Connection {
                 )
             }
             Method::Anonymous => {
-                self.warnings.push(ANONYMOUS.into());
+                self.warnings.push(ANONYMOUS_WARNING.into());
                 format!(
                     "on both nodes {POLICY} anonymous Diffie-Hellman, or use keys or certificates on both"
                 )
@@ -146,13 +146,13 @@ impl Connection {
         Ok(())
     }
 
-    /// What the administrator should know about the key in use.
+    /// Warnings for the administrator about the key or certificate in use.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
 
-    /// False on an accepted stream without a key, until its first message is sent. Until then the
-    /// peer has not logged in and may send only small messages.
+    /// False on an accepted stream without a pre-shared key, until this end sends its first
+    /// message. Until then the peer has not logged in and may send only small messages.
     pub fn is_trusted(&self) -> bool {
         self.is_trusted
     }
@@ -190,7 +190,7 @@ impl Connection {
         match session.handshake() {
             Ok(false) => {}
             Ok(true) => {
-                session.transport().forget_keys();
+                session.transport().clear_keys();
                 self.is_established = true;
             }
             Err(code) => {

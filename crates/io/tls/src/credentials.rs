@@ -12,7 +12,7 @@ use crate::{Certificates, Error, Role, Security, Settings, key};
 /// A key for each identity. It has no `Debug`, so that it cannot reach a log.
 pub(crate) type UserKeys = BTreeMap<String, Zeroizing<Vec<u8>>>;
 
-/// The way in which the ends of a TLS stream prove who they are.
+/// How the ends of a TLS stream authenticate each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Method<'a> {
     Certificates(&'a Certificates),

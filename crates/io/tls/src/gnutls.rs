@@ -63,13 +63,13 @@ macro_rules! library {
             $($name: unsafe extern "C" fn($($argument),*) $(-> $result)?,)*
         }
 
-        fn load(file: &CStr) -> Result<Library, String> {
+        fn load(file: &CStr) -> Result<Library, Error> {
             // SAFETY: the names end with NUL, and each symbol is given the type that the header
             // declares; gnutls_malloc and gnutls_free are variables that hold pointers. The library
             // initializes itself when loaded and is never unloaded, so the pointers stay valid.
             unsafe {
-                let handle = linked(libc::dlopen(file.as_ptr(), libc::RTLD_NOW))?;
-                let symbol = |name: &str| linked(libc::dlsym(handle, name.as_ptr().cast()));
+                let handle = check_dl_result(libc::dlopen(file.as_ptr(), libc::RTLD_NOW))?;
+                let symbol = |name: &str| check_dl_result(libc::dlsym(handle, name.as_ptr().cast()));
                 Ok(Library {
                     malloc: *symbol("gnutls_malloc\0")?.cast::<Malloc>(),
                     free: *symbol("gnutls_free\0")?.cast::<Free>(),
@@ -142,19 +142,23 @@ library! {
 
 static LOADED: OnceLock<Library> = OnceLock::new();
 
-/// A failure is not remembered, so that installing the library needs no restart.
+/// Loads the library once. A failure is not cached, so that installing the library needs no
+/// restart.
 fn library() -> Result<&'static Library, Error> {
     if let Some(library) = LOADED.get() {
         return Ok(library);
     }
-    let library = load(LIBRARY).map_err(Error::Library)?;
+    let library = load(LIBRARY)?;
     Ok(LOADED.get_or_init(|| library))
 }
 
 /// Checks a result of `dlopen` or `dlsym`.
-fn linked(pointer: Handle) -> Result<Handle, String> {
-    // SAFETY: dlerror returns null or a string that is valid until this thread's next call.
-    if pointer.is_null() { Err(unsafe { text(libc::dlerror()) }) } else { Ok(pointer) }
+fn check_dl_result(pointer: Handle) -> Result<Handle, Error> {
+    if pointer.is_null() {
+        // SAFETY: dlerror returns null or a string that is valid until this thread's next call.
+        return Err(Error::Library(unsafe { text(libc::dlerror()) }));
+    }
+    Ok(pointer)
 }
 
 /// # Safety
@@ -167,7 +171,7 @@ unsafe fn text(pointer: *const c_char) -> String {
     unsafe { CStr::from_ptr(pointer) }.to_string_lossy().trim_end_matches('.').to_owned()
 }
 
-/// A negative result of the library.
+/// A GnuTLS error code, which is negative.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Code(c_int);
 
@@ -195,7 +199,7 @@ pub(crate) struct Transport {
 }
 
 impl Transport {
-    pub(crate) fn forget_keys(&mut self) {
+    pub(crate) fn clear_keys(&mut self) {
         self.key = None;
         self.user_keys.clear();
     }
@@ -258,7 +262,7 @@ impl Session {
     pub(crate) fn handshake(&mut self) -> Result<bool, Code> {
         let (library, handle) = (self.library, self.handle);
         // SAFETY: the session is initialized, and `transport` is not locked.
-        let result = self.until_starved(|| check(unsafe { (library.handshake)(handle) }));
+        let result = self.retry_while_progressing(|| check(unsafe { (library.handshake)(handle) }));
         match result {
             Ok(None) => Ok(false),
             // No priority string may let a peer in by another kind of authentication.
@@ -278,7 +282,7 @@ impl Session {
     /// Decrypts into `buffer`. `None`: more input is needed. `Some(0)`: the peer has closed.
     pub(crate) fn read(&mut self, buffer: &mut [u8]) -> Result<Option<usize>, Code> {
         let (receive, handle) = (self.library.record_recv, self.handle);
-        self.until_starved(|| {
+        self.retry_while_progressing(|| {
             // SAFETY: the session is initialized, and at most `buffer.len()` bytes are written.
             check_size(unsafe { receive(handle, buffer.as_mut_ptr(), buffer.len()) })
         })
@@ -314,9 +318,10 @@ impl Session {
         }
     }
 
-    /// Repeats a call as long as it consumes input. The library also asks to be called again
-    /// after a message that carries no data, such as a session ticket.
-    fn until_starved<T>(
+    /// Repeats a call that returns `E_AGAIN` as long as it consumes input, and returns `None` once
+    /// it needs more. The library also returns `E_AGAIN` after a message that carries no data, such
+    /// as a session ticket.
+    fn retry_while_progressing<T>(
         &self,
         mut call: impl FnMut() -> Result<T, Code>,
     ) -> Result<Option<T>, Code> {
@@ -461,7 +466,7 @@ unsafe extern "C" fn pull(transport: Handle, buffer: *mut u8, size: usize) -> is
     transport.incoming.read(buffer).map_or(-1, usize::cast_signed)
 }
 
-/// Replaces the default, which would take the transport pointer for a descriptor.
+/// Replaces the default, which would treat the transport pointer as a file descriptor.
 unsafe extern "C" fn pull_timeout(transport: Handle, _timeout_ms: c_uint) -> c_int {
     // SAFETY: the library passes the transport pointer.
     c_int::from(!unsafe { lock(transport) }.incoming.is_empty())
@@ -512,13 +517,12 @@ mod tests {
 
     #[test]
     fn a_missing_library_is_named() {
-        let reason = load(c"libgnutls-absent.so.30").err().unwrap();
-        let message = Error::Library(reason).to_string();
+        let message = load(c"libgnutls-absent.so.30").err().unwrap().to_string();
         assert!(message.contains("libgnutls-absent.so.30") && message.contains("install"));
     }
 
     #[test]
     fn another_library_is_refused() {
-        assert!(load(c"libc.so.6").err().unwrap().contains("gnutls_malloc"));
+        assert!(load(c"libc.so.6").err().unwrap().to_string().contains("gnutls_malloc"));
     }
 }

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
-use crate::Error;
+use crate::error::{Error, list_problems};
 
-/// A shorter key draws a warning. It is still used, because upstream accepts it.
-const SHORT_BYTES: usize = 32;
+/// A shorter key causes a warning. It is still used, because upstream accepts it.
+const MIN_SAFE_BYTES: usize = 32;
 
 /// A larger file is not a key, and is not read into memory for every connection.
 const MAX_BYTES: usize = 1 << 20;
@@ -31,17 +31,13 @@ pub(crate) fn find(files: &[PathBuf]) -> Result<Key, Error> {
                 let warnings = warnings(file, bytes.len(), &skipped);
                 return Ok(Key { bytes, file: file.clone(), warnings });
             }
-            // A passing shortage must neither select another key nor look like a missing one.
-            Err(error) if is_shortage(&error) => return Err(Error::Io(error)),
+            // A temporary lack of descriptors or memory must neither select another key nor look
+            // like a missing one.
+            Err(error) if is_resource_exhaustion(&error) => return Err(Error::Io(error)),
             Err(error) => skipped.push((file.clone(), error)),
         }
     }
     Err(Error::NoKey(skipped))
-}
-
-pub(crate) fn list_problems(files: &[(PathBuf, io::Error)]) -> String {
-    let problems = files.iter().map(|(file, error)| format!("{}: {error}", file.display()));
-    problems.collect::<Vec<_>>().join(", ")
 }
 
 pub(crate) fn read(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
@@ -62,7 +58,7 @@ pub(crate) fn read(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
     Err(io::Error::other(problem))
 }
 
-fn is_shortage(error: &io::Error) -> bool {
+fn is_resource_exhaustion(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(libc::EMFILE | libc::ENFILE | libc::ENOMEM))
 }
 
@@ -75,7 +71,7 @@ fn warnings(file: &Path, size: usize, skipped: &[(PathBuf, io::Error)]) -> Vec<S
             list_problems(skipped)
         ));
     }
-    if size < SHORT_BYTES {
+    if size < MIN_SAFE_BYTES {
         warnings.push(format!(
             "the key in {file} has only {size} bytes and may be guessed; replace it on all nodes \
              with 4096 random bytes"

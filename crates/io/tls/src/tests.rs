@@ -1,7 +1,6 @@
 //! Two connections joined in memory. The driver's tests in `host` use sockets.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
 
 use sansio::edge::DialError;
 
@@ -12,26 +11,22 @@ mod authentication;
 const TLS_1_2: &str = "NORMAL:-VERS-TLS1.3";
 
 /// A key file that is removed on drop.
-struct KeyFile(PathBuf);
+struct KeyFile {
+    path: PathBuf,
+    _directory: tempfile::TempDir,
+}
 
 impl KeyFile {
     fn new(bytes: &[u8]) -> Self {
-        static NEXT: AtomicU32 = AtomicU32::new(0);
-        let name = format!("tls-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
-        let path = std::env::temp_dir().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("key");
         std::fs::write(&path, bytes).unwrap();
-        Self(path)
+        Self { path, _directory: directory }
     }
 
     fn settings(&self, priorities: &str) -> Settings {
-        let key_files = vec![self.0.clone()];
+        let key_files = vec![self.path.clone()];
         Settings { key_files, priorities: priorities.into(), ..Settings::default() }
-    }
-}
-
-impl Drop for KeyFile {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_file(&self.0);
     }
 }
 
@@ -104,7 +99,7 @@ fn a_key_that_differs_only_at_its_end_is_rejected_by_both() {
             for (end, key) in ends.into_iter().zip([&ours, &theirs]) {
                 let error = end.err().unwrap();
                 assert_eq!(error.dial_error(), DialError::Rejected);
-                assert!(error.to_string().contains(key.0.to_str().unwrap()), "{error}");
+                assert!(error.to_string().contains(key.path.to_str().unwrap()), "{error}");
             }
         }
     }
@@ -125,16 +120,17 @@ fn the_header_has_its_own_record() {
 #[test]
 fn unusable_key_files_are_skipped_and_named() {
     let (empty, good) = (KeyFile::new(b""), KeyFile::new(&[7; 64]));
-    let key_files = vec![empty.0.with_extension("absent"), empty.0.clone(), std::env::temp_dir()];
+    let key_files =
+        vec![empty.path.with_extension("absent"), empty.path.clone(), std::env::temp_dir()];
     let mut settings = Settings { key_files, ..Settings::default() };
     let error = Connection::new(Role::Client, Security::Psk, &settings).err().unwrap();
     assert_eq!(error.dial_error(), DialError::Key);
     for part in [".absent: No such file", "is empty", "not a regular file", "copy the"] {
         assert!(error.to_string().contains(part), "{error}");
     }
-    settings.key_files.push(good.0.clone());
+    settings.key_files.push(good.path.clone());
     let connection = Connection::new(Role::Client, Security::Psk, &settings).unwrap();
-    assert!(connection.warnings()[0].contains(good.0.to_str().unwrap()));
+    assert!(connection.warnings()[0].contains(good.path.to_str().unwrap()));
 }
 
 #[test]
@@ -209,7 +205,7 @@ fn settings_follow_upstream() {
 
 #[test]
 fn a_key_file_is_limited() {
-    let read = |len| crate::key::read(&KeyFile::new(&vec![7; len]).0).map(|key| key.len());
+    let read = |len| crate::key::read(&KeyFile::new(&vec![7; len]).path).map(|key| key.len());
     assert_eq!(read(1 << 20).ok(), Some(1 << 20));
     assert!(read((1 << 20) + 1).is_err_and(|error| error.to_string().contains("1 MiB")));
 }

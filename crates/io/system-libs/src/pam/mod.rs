@@ -6,43 +6,28 @@
 mod sys;
 
 use std::ffi::CString;
-use std::fmt;
 
 pub use sys::silence_output;
 
-/// Why a login was refused. No variant contains the password.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Why a login was rejected. No variant contains the password.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginError {
-    /// The service, the user or the password contains a NUL.
+    #[error("the credentials contain a NUL character")]
     Nul,
-    /// libpam cannot be loaded. The text is the dynamic linker's.
+    /// The text is the dynamic linker's. In the next three variants it is `pam_strerror`'s.
+    #[error("cannot load PAM ({0}); install the package libpam0g")]
     Library(String),
-    /// PAM cannot start the service.
+    #[error("cannot start PAM ({0})")]
     Start(String),
-    /// PAM did not accept the password.
+    #[error("PAM did not accept the password ({0})")]
     Password(String),
     /// The account is expired or otherwise restricted.
+    #[error("PAM did not accept the account ({0})")]
     Account(String),
     /// A module replaced the user's name, so the password may be that of another user.
+    #[error("PAM authenticated a user with another name")]
     OtherUser,
 }
-
-impl fmt::Display for LoginError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Nul => f.write_str("the credentials contain a NUL character"),
-            Self::Library(why) => {
-                write!(f, "cannot load PAM ({why}); install the package libpam0g")
-            }
-            Self::Start(why) => write!(f, "cannot start PAM ({why})"),
-            Self::Password(why) => write!(f, "PAM did not accept the password ({why})"),
-            Self::Account(why) => write!(f, "PAM did not accept the account ({why})"),
-            Self::OtherUser => f.write_str("PAM authenticated a user with another name"),
-        }
-    }
-}
-
-impl std::error::Error for LoginError {}
 
 /// Runs the `auth` and `account` stacks of a PAM service. An account without a password is refused.
 /// `address` becomes `PAM_RHOST`, which pam_access checks and other modules log.

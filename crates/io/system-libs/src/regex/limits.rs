@@ -3,27 +3,27 @@
 //! The compiler recurses over groups and operators, and it expands `+` and `{m,n}` by
 //! copying their operand, so nested repetitions multiply.
 
-/// The longest pattern, in bytes.
-const MOST_BYTES: usize = 16_384;
-/// The most `(`, `|`, `?`, `*`, `+` and `{` in a pattern.
-const MOST_OPERATORS: usize = 4096;
-/// The deepest nesting of groups.
-const MOST_DEPTH: usize = 256;
-/// The most items that expanding the repetitions may add.
-const MOST_COPIES: usize = 4096;
-/// The matcher tries every way to split a text for a back-reference. So a pattern may have only
-/// one, with so many repetitions, and is matched against texts of at most so many bytes.
-const MOST_REPETITIONS_WITH_REFERENCE: usize = 4;
-pub(crate) const MOST_TEXT_WITH_REFERENCE: usize = 128;
+use rules::PatternError;
+
+const MAX_PATTERN_BYTES: usize = 16_384;
+/// The limit on the number of `(`, `|`, `?`, `*`, `+` and `{` in a pattern.
+const MAX_OPERATORS: usize = 4096;
+const MAX_DEPTH: usize = 256;
+/// The limit on the items that expanding the repetitions adds.
+const MAX_COPIES: usize = 4096;
+/// For a back-reference, the matcher tries every way to split the text. A pattern may therefore
+/// have only one, and its repetitions and the length of the text are limited further.
+const MAX_REPETITIONS_WITH_REFERENCE: usize = 4;
+pub(crate) const MAX_TEXT_WITH_REFERENCE: usize = 128;
 
 /// Checks a pattern against the limits. Syntax errors are left to the C library. Returns whether
 /// the pattern has a back-reference.
 ///
 /// # Errors
 /// The limit that the pattern exceeds.
-pub(crate) fn check(pattern: &str) -> Result<bool, String> {
-    if pattern.len() > MOST_BYTES {
-        return Err(format!("longer than {MOST_BYTES} bytes"));
+pub(crate) fn check(pattern: &str) -> Result<bool, PatternError> {
+    if pattern.len() > MAX_PATTERN_BYTES {
+        return Err(PatternError::TooLong { limit: MAX_PATTERN_BYTES });
     }
     // `size` counts items after expansion, and `operand` is where the last operand began.
     let (mut size, mut operand, mut copies, mut operators) = (0_usize, 0, 0_usize, 0);
@@ -53,22 +53,21 @@ pub(crate) fn check(pattern: &str) -> Result<bool, String> {
                 }
             }
         }
-        if copies > MOST_COPIES {
-            return Err(format!("repetitions expand to more than {MOST_COPIES} items"));
+        if copies > MAX_COPIES {
+            return Err(PatternError::ExpansionTooLarge { limit: MAX_COPIES });
         }
-        if groups.len() > MOST_DEPTH {
-            return Err(format!("groups are nested more than {MOST_DEPTH} deep"));
+        if groups.len() > MAX_DEPTH {
+            return Err(PatternError::TooDeep { limit: MAX_DEPTH });
         }
         size += usize::from(!b"+{".contains(byte));
     }
-    if operators > MOST_OPERATORS {
-        return Err(format!("more than {MOST_OPERATORS} operators"));
+    if operators > MAX_OPERATORS {
+        return Err(PatternError::TooManyOperators { limit: MAX_OPERATORS });
     }
-    if references > 1 || references == 1 && repetitions + copies > MOST_REPETITIONS_WITH_REFERENCE {
-        return Err(format!(
-            "more than 1 back-reference, or one with more than {MOST_REPETITIONS_WITH_REFERENCE} \
-             repetitions"
-        ));
+    if references > 1 || references == 1 && repetitions + copies > MAX_REPETITIONS_WITH_REFERENCE {
+        return Err(PatternError::BackReferenceTooCostly {
+            max_repetitions: MAX_REPETITIONS_WITH_REFERENCE,
+        });
     }
     Ok(references > 0)
 }
@@ -123,7 +122,10 @@ mod tests {
             ("a{200}{200}".to_owned(), "4096 items"),
             (format!("{}a{}", "(".repeat(30), ")+".repeat(30)), "4096 items"),
         ] {
-            assert!(check(&pattern).is_err_and(|why| why.contains(limit)), "{limit}");
+            assert!(
+                check(&pattern).is_err_and(|error| error.to_string().contains(limit)),
+                "{limit}"
+            );
         }
     }
 }

@@ -1,68 +1,69 @@
-//! Extended regular expressions of POSIX.
+//! POSIX extended regular expressions, from the C library.
 //!
-//! Patterns of administrators (`crm_attribute --pattern`, location constraints,
-//! fencing topology) mean what the C library makes of them: the leftmost and
-//! longest match, classes like `[[:digit:]]`, the locale's letters. So it is the
-//! C library that is asked.
+//! Administrators' patterns (`crm_attribute --pattern`, location constraints, fencing topology)
+//! must mean the same as in Pacemaker: the leftmost longest match, classes such as `[[:digit:]]`,
+//! and the locale's letters. This module therefore calls `regcomp` and `regexec` too.
 
-#![allow(unsafe_code)] // the C library's interface
+#![allow(unsafe_code, reason = "regcomp and regexec are C functions")]
 
 use std::ffi::CString;
 use std::mem::MaybeUninit;
 
 use libc::{REG_EXTENDED, REG_ICASE, regcomp, regerror, regex_t, regexec, regfree, regmatch_t};
-use rules::{Groups, Patterns};
+use rules::{Groups, PatternError, Patterns};
 
 mod limits;
 
 /// Rules can refer to the whole match and nine groups, as `%0` to `%9`.
-const GROUPS: usize = 10;
+const MAX_GROUPS: usize = 10;
 
 /// The C library's matcher, for cores that take one as a parameter.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:Extended=PosixMatcher"]
 pub struct Extended;
 
 impl Patterns for Extended {
-    fn captures(&self, pattern: &str, names: &[&str]) -> Result<Vec<Option<Groups>>, String> {
+    fn captures(&self, pattern: &str, names: &[&str]) -> Result<Vec<Option<Groups>>, PatternError> {
         let regex = Regex::new(pattern, false)?;
-        let most = limits::MOST_TEXT_WITH_REFERENCE;
-        if regex.has_reference && names.iter().any(|name| name.len() > most) {
-            return Err(format!("a back-reference cannot be matched in more than {most} bytes"));
+        let limit = limits::MAX_TEXT_WITH_REFERENCE;
+        if regex.has_reference && names.iter().any(|name| name.len() > limit) {
+            return Err(PatternError::NameTooLong { limit });
         }
         Ok(names.iter().map(|name| regex.captures(name)).collect())
     }
 }
 
-/// An expression, ready to be matched.
+/// A compiled regular expression.
 pub struct Regex {
     compiled: Box<regex_t>,
     has_reference: bool,
 }
 
 impl Regex {
-    /// Reads an expression.
+    /// Compiles a pattern.
     ///
     /// # Errors
-    /// What is wrong with it, in the C library's words.
-    pub fn new(pattern: &str, ignore_case: bool) -> Result<Self, String> {
+    /// If the pattern is invalid or exceeds a limit.
+    pub fn new(pattern: &str, ignore_case: bool) -> Result<Self, PatternError> {
         let has_reference = limits::check(pattern)?;
-        let text = CString::new(pattern).map_err(|_| "contains a NUL byte".to_owned())?;
+        let text = CString::new(pattern).map_err(|_| PatternError::Nul)?;
         let flags = REG_EXTENDED | if ignore_case { REG_ICASE } else { 0 };
         let mut compiled: Box<MaybeUninit<regex_t>> = Box::new(MaybeUninit::zeroed());
-        // SAFETY: regcomp() writes the structure and reads the text up to its end.
+        // SAFETY: regcomp() writes the structure, and reads the pattern up to its terminating NUL.
         let code = unsafe { regcomp(compiled.as_mut_ptr(), text.as_ptr(), flags) };
         if code != 0 {
-            return Err(why(code, &compiled));
+            return Err(PatternError::Syntax(error_message(code, &compiled)));
         }
-        // SAFETY: regcomp() succeeded, so all of it was written.
+        // SAFETY: regcomp() succeeded, so the whole structure is initialized.
         Ok(Self { compiled: unsafe { compiled.assume_init() }, has_reference })
     }
 
-    /// Whether it matches anywhere in the text. One with a zero byte ends there,
-    /// as in C.
+    /// Whether the expression matches anywhere in the text. As in C, the text ends at its first
+    /// NUL.
     pub fn matches(&self, text: &str) -> bool {
         let text = c_string(text);
-        // SAFETY: the expression is compiled, no place for parts is asked for.
+        // SAFETY: the expression is compiled, and no submatches are requested, so the null array is
+        // not written.
         unsafe {
             regexec(&raw const *self.compiled, text.as_ptr(), 0, std::ptr::null_mut(), 0) == 0
         }
@@ -71,10 +72,10 @@ impl Regex {
     /// The leftmost longest match and its first nine groups.
     fn captures(&self, text: &str) -> Option<Groups> {
         let text = c_string(text);
-        let mut found = [regmatch_t { rm_so: -1, rm_eo: -1 }; GROUPS];
-        // SAFETY: the expression is compiled, and regexec() writes at most GROUPS entries.
+        let mut found = [regmatch_t { rm_so: -1, rm_eo: -1 }; MAX_GROUPS];
+        // SAFETY: the expression is compiled, and regexec() writes at most MAX_GROUPS entries.
         let code = unsafe {
-            regexec(&raw const *self.compiled, text.as_ptr(), GROUPS, found.as_mut_ptr(), 0)
+            regexec(&raw const *self.compiled, text.as_ptr(), MAX_GROUPS, found.as_mut_ptr(), 0)
         };
         let range = |group: &regmatch_t| {
             Some(usize::try_from(group.rm_so).ok()?..usize::try_from(group.rm_eo).ok()?)
@@ -90,7 +91,7 @@ fn c_string(text: &str) -> CString {
 
 impl Drop for Regex {
     fn drop(&mut self) {
-        // SAFETY: compiled once, freed once.
+        // SAFETY: the expression was compiled once, and is freed only here.
         unsafe { regfree(&raw mut *self.compiled) }
     }
 }
@@ -101,9 +102,9 @@ impl std::fmt::Debug for Regex {
     }
 }
 
-fn why(code: i32, compiled: &MaybeUninit<regex_t>) -> String {
+fn error_message(code: i32, compiled: &MaybeUninit<regex_t>) -> String {
     let mut text = [0u8; 200];
-    // SAFETY: regerror() writes no more than the length given, with a zero byte.
+    // SAFETY: regerror() writes at most the given length, including the terminating NUL.
     unsafe { regerror(code, compiled.as_ptr(), text.as_mut_ptr().cast(), text.len()) };
     let end = text.iter().position(|byte| *byte == 0).unwrap_or(text.len());
     String::from_utf8_lossy(&text[..end]).into_owned()
@@ -135,15 +136,17 @@ mod tests {
         assert_eq!(found[1], None);
         assert!(Extended.captures("(", &[]).is_err());
         assert!(
-            Extended.captures(r"(a)\1", &[&"a".repeat(129)]).is_err_and(|why| why.contains("128"))
+            Extended
+                .captures(r"(a)\1", &[&"a".repeat(129)])
+                .is_err_and(|error| error.to_string().contains("128"))
         );
     }
 
     #[test]
     fn mistakes_are_told_and_hostile_ones_refused() {
         for pattern in ["[", "(a", "a\0"] {
-            let why = Regex::new(pattern, false).map(drop);
-            assert!(why.is_err_and(|why| !why.is_empty()), "{pattern}");
+            let result = Regex::new(pattern, false).map(drop);
+            assert!(result.is_err_and(|error| !error.to_string().is_empty()), "{pattern}");
         }
         for pattern in
             ["x".repeat(20_000), "((((a{200}){200}){200}){200})".into(), "a{0,65000}".into()]

@@ -1,36 +1,39 @@
-//! The terminal that a tool runs on.
+//! The terminal on a tool's standard input and output.
 //!
-//! [`Keys`] lets each key come at once and unseen, until it is dropped; [`size`] says
-//! how much room there is, [`kind`] and [`can_be_steered`] what it is. All of it is about
-//! standard input and output.
+//! [`CbreakMode`] delivers key presses immediately and without echo, and [`read_password`] reads a
+//! line without echo. [`size`], [`terminal_type`] and [`supports_cursor_addressing`] describe the
+//! terminal.
 
 mod sys;
 
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
-/// Keys come as they are pressed, and are not shown, for as long as this lives.
+/// While this guard lives, key presses are delivered immediately and are not echoed. Dropping it
+/// restores the previous mode.
 #[derive(Debug)]
+#[deprecated = "later:Keys=CbreakMode"]
 pub struct Keys {
-    before: sys::Mode,
+    saved: sys::Mode,
 }
 
 impl Keys {
-    /// Changes the terminal of standard input.
+    /// Switches the terminal of standard input to cbreak mode.
     ///
     /// # Errors
-    /// Standard input is no terminal, or not a living one.
+    /// Standard input is not a terminal, or the terminal has hung up.
+    #[deprecated = "later:take=enable"]
     pub fn take() -> io::Result<Self> {
-        let before = sys::mode()?;
-        sys::set_mode(&before.with_keys())?;
-        Ok(Self { before })
+        let saved = sys::mode()?;
+        sys::set_mode(&saved.cbreak())?;
+        Ok(Self { saved })
     }
 }
 
 impl Drop for Keys {
     fn drop(&mut self) {
-        // A terminal that is gone needs nothing back.
-        let _ = sys::set_mode(&self.before);
+        // This fails only if the terminal is gone, and then there is nothing to restore.
+        let _ = sys::set_mode(&self.saved);
     }
 }
 
@@ -39,56 +42,73 @@ impl Drop for Keys {
 /// # Errors
 /// Standard input is not a terminal, or it ended before a line was typed.
 pub fn read_password(prompt: &str) -> io::Result<String> {
-    let before = sys::mode()?;
-    sys::set_mode(&before.without_echo())?;
-    let _restore = Keys { before };
+    let saved = sys::mode()?;
+    sys::set_mode(&saved.without_echo())?;
+    let _restore = Keys { saved };
     let _ = write!(io::stderr(), "{prompt}");
     let line = io::stdin().lines().next();
     let _ = writeln!(io::stderr());
     line.unwrap_or_else(|| Err(io::ErrorKind::UnexpectedEof.into()))
 }
 
-/// Columns and rows of the terminal of standard output, where that is one.
+/// The columns and rows of standard output, if it is a terminal.
 pub fn size() -> Option<(usize, usize)> {
     sys::size()
 }
 
-/// Whether standard output is a terminal on which one can write anywhere.
+/// Whether standard output is a terminal that can position its cursor.
+#[deprecated = "later:can_be_steered=supports_cursor_addressing"]
 pub fn can_be_steered() -> bool {
     io::stdout().is_terminal() && std::env::var_os("TERM").is_none_or(|kind| kind != "dumb")
 }
 
-/// The kind of terminal that `TERM` says, where the system's descriptions have it.
+/// Why `TERM` is unusable. The message is only the terminal's name as ncurses reports it, for the
+/// caller to embed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum UnknownTerminal {
+    /// `TERM` is unset or empty.
+    #[error("unknown")]
+    Unset,
+    /// The terminfo database has no entry for this type.
+    #[error("{0}")]
+    NoEntry(String),
+}
+
+/// The value of `TERM`, if the terminfo database has an entry for it.
 ///
-/// Source: `terminfo(5)`, "Fetching Compiled Descriptions". What is described there is not used:
-/// all terminals of today understand the same.
+/// The search path follows `terminfo(5)`, "Fetching Compiled Descriptions". The entry itself is not
+/// read, because all current terminals understand the same escape sequences.
 ///
 /// # Errors
-/// The name of a kind that nobody knows; `unknown` where none is said.
-pub fn kind() -> Result<String, String> {
-    let said = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-    let kind = said("TERM").ok_or("unknown")?;
-    let of_home = said("HOME").map(|home| format!("{home}/.terminfo"));
-    let listed = said("TERMINFO_DIRS").unwrap_or_default();
-    let folders = said("TERMINFO").into_iter().chain(of_home).map(PathBuf::from);
-    let folders = folders.chain(std::env::split_paths(&listed));
-    let usual = ["/etc/terminfo", "/lib/terminfo", "/usr/share/terminfo"].map(PathBuf::from);
-    if is_described(&kind, &folders.chain(usual).collect::<Vec<_>>()) {
-        Ok(kind)
+/// `TERM` is unset, or names an unknown terminal type.
+#[deprecated = "later:kind=terminal_type"]
+pub fn kind() -> Result<String, UnknownTerminal> {
+    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let term = variable("TERM").ok_or(UnknownTerminal::Unset)?;
+    let in_home = variable("HOME").map(|home| format!("{home}/.terminfo"));
+    let listed = variable("TERMINFO_DIRS").unwrap_or_default();
+    let directories = variable("TERMINFO").into_iter().chain(in_home).map(PathBuf::from);
+    let directories = directories.chain(std::env::split_paths(&listed));
+    let defaults = ["/etc/terminfo", "/lib/terminfo", "/usr/share/terminfo"].map(PathBuf::from);
+    if has_terminfo_entry(&term, &directories.chain(defaults).collect::<Vec<_>>()) {
+        Ok(term)
     } else {
-        Err(kind)
+        Err(UnknownTerminal::NoEntry(term))
     }
 }
 
-/// Whether one of these folders has a kind of terminal, or none of them has any.
-fn is_described(kind: &str, folders: &[PathBuf]) -> bool {
-    let Some(first) = kind.chars().next() else { return false };
-    let below = [first.to_string(), format!("{:x}", u32::from(first))];
-    let has = |folder: &Path| below.iter().any(|below| folder.join(below).join(kind).is_file());
-    let is_name = !kind.contains('/');
-    let mut entries = folders.iter().filter_map(|folder| std::fs::read_dir(folder).ok());
+/// Whether one of these directories has an entry for the terminal type. If there is no terminfo
+/// database at all, every type is accepted.
+fn has_terminfo_entry(term: &str, directories: &[PathBuf]) -> bool {
+    let Some(first) = term.chars().next() else { return false };
+    let subdirs = [first.to_string(), format!("{:x}", u32::from(first))];
+    let has =
+        |directory: &Path| subdirs.iter().any(|subdir| directory.join(subdir).join(term).is_file());
+    let is_name = !term.contains('/');
+    let mut entries = directories.iter().filter_map(|directory| std::fs::read_dir(directory).ok());
     is_name
-        && (folders.iter().any(|folder| has(folder)) || entries.all(|mut all| all.next().is_none()))
+        && (directories.iter().any(|directory| has(directory))
+            || entries.all(|mut all| all.next().is_none()))
 }
 
 #[cfg(test)]
@@ -97,23 +117,23 @@ mod tests {
 
     #[test]
     fn kinds_of_terminals_are_looked_up() {
-        let folder = std::env::temp_dir().join(format!("terminfo-{}", std::process::id()));
-        let folders = [PathBuf::from("/nowhere"), folder.clone()];
-        assert!(super::is_described("xterm", &folders), "nothing is described");
-        std::fs::create_dir_all(folder.join("x")).expect("a folder");
-        std::fs::create_dir_all(folder.join("76")).expect("a folder");
-        std::fs::write(folder.join("x/xterm"), "").expect("a file");
-        std::fs::write(folder.join("76/vt100"), "").expect("a file");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let directory = temporary.path().join("terminfo");
+        let directories = [PathBuf::from("/nowhere"), directory.clone()];
+        assert!(super::has_terminfo_entry("xterm", &directories), "nothing is described");
+        std::fs::create_dir_all(directory.join("x")).expect("a directory");
+        std::fs::create_dir_all(directory.join("76")).expect("a directory");
+        std::fs::write(directory.join("x/xterm"), "").expect("a file");
+        std::fs::write(directory.join("76/vt100"), "").expect("a file");
         let known = ["xterm", "vt100", "nonsense", "", "../x/xterm"];
-        let known = known.map(|kind| super::is_described(kind, &folders));
-        std::fs::remove_dir_all(&folder).expect("gone");
+        let known = known.map(|kind| super::has_terminfo_entry(kind, &directories));
         assert_eq!(known, [true, true, false, false, false]);
     }
 
     #[test]
     fn a_pipe_is_no_terminal() {
-        // Tests have no terminal on standard input; where somebody gives them one, it must
-        // be as before afterwards.
+        // Tests normally have no terminal on standard input. If they do, its mode must be restored
+        // afterwards.
         if let Ok(keys) = super::Keys::take() {
             drop(keys);
         } else {

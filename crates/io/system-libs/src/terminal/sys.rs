@@ -1,11 +1,11 @@
-//! The three calls of the C library that terminals need. Unsafe because they fill
-//! structures through pointers; nothing here keeps one.
+//! Wrappers for `tcgetattr`, `tcsetattr` and `TIOCGWINSZ`. The calls are unsafe because they access
+//! structures through pointers. No pointer is kept after a call.
 #![allow(unsafe_code, reason = "termios and ioctl have no safe form in the libraries used here")]
 
 use std::io;
 use std::mem::MaybeUninit;
 
-/// How a terminal treats what is typed.
+/// A terminal's `termios` settings.
 #[derive(Clone, Copy)]
 pub(crate) struct Mode(libc::termios);
 
@@ -16,15 +16,15 @@ impl std::fmt::Debug for Mode {
 }
 
 impl Mode {
-    /// The same, but that keys come at once and unseen. Signals by keys stay.
-    pub(crate) fn with_keys(mut self) -> Self {
+    /// This mode without line buffering and echo. Keys such as Ctrl-C still send signals.
+    pub(crate) fn cbreak(mut self) -> Self {
         self.0.c_lflag &= !(libc::ICANON | libc::ECHO);
         self.0.c_cc[libc::VMIN] = 1;
         self.0.c_cc[libc::VTIME] = 0;
         self
     }
 
-    /// The same, but typed lines are not shown.
+    /// This mode without echo.
     pub(crate) fn without_echo(mut self) -> Self {
         self.0.c_lflag &= !libc::ECHO;
         self
@@ -34,7 +34,7 @@ impl Mode {
 /// The mode of standard input's terminal.
 pub(crate) fn mode() -> io::Result<Mode> {
     let mut mode = MaybeUninit::<libc::termios>::uninit();
-    // SAFETY: the pointer is to a structure of the right type and lives during the call.
+    // SAFETY: the pointer is to a structure of the right type, which outlives the call.
     let result = unsafe { libc::tcgetattr(libc::STDIN_FILENO, mode.as_mut_ptr()) };
     if result != 0 {
         return Err(io::Error::last_os_error());
@@ -45,7 +45,7 @@ pub(crate) fn mode() -> io::Result<Mode> {
 
 /// Sets the mode of standard input's terminal.
 pub(crate) fn set_mode(mode: &Mode) -> io::Result<()> {
-    // SAFETY: the pointer is to a whole structure that lives during the call.
+    // SAFETY: the pointer is to a fully initialized structure, which outlives the call.
     let result = unsafe { libc::tcsetattr(libc::STDIN_FILENO, libc::TCSANOW, &raw const mode.0) };
     if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
@@ -53,7 +53,7 @@ pub(crate) fn set_mode(mode: &Mode) -> io::Result<()> {
 /// Columns and rows of standard output's terminal.
 pub(crate) fn size() -> Option<(usize, usize)> {
     let mut size = libc::winsize { ws_row: 0, ws_col: 0, ws_xpixel: 0, ws_ypixel: 0 };
-    // SAFETY: this request fills a `winsize`, which the pointer is to.
+    // SAFETY: this request fills in a `winsize`, and the pointer is to one.
     let result = unsafe { libc::ioctl(libc::STDOUT_FILENO, libc::TIOCGWINSZ, &raw mut size) };
     (result == 0 && size.ws_col > 0 && size.ws_row > 0)
         .then(|| (usize::from(size.ws_col), usize::from(size.ws_row)))

@@ -16,8 +16,8 @@ const TYPE_X509: c_int = 1;
 const REQUIRE_CERTIFICATE: c_int = 2;
 
 impl Session {
-    /// Loads the files, and requires a certificate of the peer that the authority has signed.
-    /// Returns when the local certificate expires, in seconds since 1970.
+    /// Loads the files, and requires the peer to present a certificate that the authority has
+    /// signed. Returns when the local certificate expires, in seconds since 1970.
     pub(super) fn set_certificates(
         &mut self,
         role: Role,
@@ -105,7 +105,7 @@ impl Session {
         }
     }
 
-    /// Why the peer's certificate was refused.
+    /// Why the peer's certificate was rejected.
     pub(super) fn verification_failure(&self) -> Option<String> {
         let library = self.library;
         let mut message = Datum { data: null_mut(), size: 0 };
@@ -122,7 +122,8 @@ impl Session {
     }
 }
 
-/// Checks that the file is readable, because GnuTLS would not say why it is not.
+/// Converts a path for GnuTLS. It first checks that the file is readable, because GnuTLS does not
+/// report the cause.
 fn c_path(file: &Path) -> Result<CString, Error> {
     let failed = |reason: String| Error::Certificate { file: file.into(), reason };
     crate::key::read(file).map_err(|error| failed(error.to_string()))?;

@@ -15,9 +15,9 @@ struct Identity {
 fn certtool(arguments: &[&str], files: &[(&str, &KeyFile)], template: &str) -> KeyFile {
     let template = KeyFile::new(template.as_bytes());
     let mut command = Command::new("certtool");
-    command.args(arguments).arg("--template").arg(&template.0);
+    command.args(arguments).arg("--template").arg(&template.path);
     for (option, file) in files {
-        command.arg(option).arg(&file.0);
+        command.arg(option).arg(&file.path);
     }
     let output = command.output().expect("certtool is needed: apt install gnutls-bin");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -49,9 +49,9 @@ impl Identity {
 
     fn trusting(&self, authority: &Self) -> Settings {
         let certificates = Certificates {
-            authority: authority.certificate.0.clone(),
-            certificate: self.certificate.0.clone(),
-            key: self.key.0.clone(),
+            authority: authority.certificate.path.clone(),
+            certificate: self.certificate.path.clone(),
+            key: self.key.path.clone(),
             revoked: None,
         };
         Settings { certificates: Some(certificates), key_files: vec![], ..Settings::default() }
@@ -89,7 +89,7 @@ fn each_end_refuses_a_foreign_expired_or_revoked_certificate() {
     let entry = ("--load-certificate", &revoked.certificate);
     let list = authority.run("--generate-crl", entry, "crl_next_update=30\ncrl_number=1\n");
     let mut strict = own.trusting(&authority);
-    strict.certificates.as_mut().unwrap().revoked = Some(list.0.clone());
+    strict.certificates.as_mut().unwrap().revoked = Some(list.path.clone());
     let (foreign, expired) = (Identity::authority().issue(YEAR), authority.issue(past));
     for (peer, reason) in [(&foreign, "NOT trusted"), (&expired, "expired"), (&revoked, "revoked")]
     {
@@ -107,7 +107,7 @@ fn each_end_refuses_a_foreign_expired_or_revoked_certificate() {
 fn a_server_with_certificates_refuses_a_client_without() {
     let (authority, key) = (Identity::authority(), KeyFile::new(&[7; 64]));
     let own = authority.issue(YEAR);
-    let server = Settings { key_files: vec![key.0.clone()], ..own.trusting(&authority) };
+    let server = Settings { key_files: vec![key.path.clone()], ..own.trusting(&authority) };
     for security in [Security::Psk, Security::Anonymous] {
         let [_, server] = join(security, &key.settings("NORMAL:+ANON-ECDH"), &server);
         assert!(failure(server).contains("both ends use certificates"));
@@ -119,11 +119,11 @@ fn an_unusable_certificate_file_is_named() {
     let authority = Identity::authority();
     let (own, text) = (authority.issue(YEAR), KeyFile::new(b"text"));
     let files = own.trusting(&authority).certificates.unwrap();
-    let absent = text.0.with_extension("absent");
+    let absent = text.path.with_extension("absent");
     for (files, named) in [
-        (Certificates { authority: text.0.clone(), ..files.clone() }, &text.0),
+        (Certificates { authority: text.path.clone(), ..files.clone() }, &text.path),
         (Certificates { revoked: Some(absent.clone()), ..files.clone() }, &absent),
-        (Certificates { key: authority.key.0.clone(), ..files }, &authority.key.0),
+        (Certificates { key: authority.key.path.clone(), ..files }, &authority.key.path),
     ] {
         let settings = Settings { certificates: Some(files), ..Settings::default() };
         let message = failure(Connection::new(Role::Server, Security::Psk, &settings));
@@ -133,16 +133,17 @@ fn an_unusable_certificate_file_is_named() {
 
 fn private(text: &str) -> KeyFile {
     let file = KeyFile::new(text.as_bytes());
-    fs::set_permissions(&file.0, fs::Permissions::from_mode(0o600)).unwrap();
+    fs::set_permissions(&file.path, fs::Permissions::from_mode(0o600)).unwrap();
     file
 }
 
 #[test]
 fn the_cib_port_accepts_only_a_users_own_key() {
     let (list, key) = (private("ann:00ff10\nbob:0123abcd\n"), private("0123ABCD\n"));
-    let server = Settings { user_keys_file: list.0.clone(), ..Settings::default() };
+    let server = Settings { user_keys_file: list.path.clone(), ..Settings::default() };
     let client = |user| {
-        let variable = |name: &str| (name == "CIB_key_file").then(|| key.0.display().to_string());
+        let variable =
+            |name: &str| (name == "CIB_key_file").then(|| key.path.display().to_string());
         Settings::of_cib_client(user, variable)
     };
     let [mut bob, mut served] =
@@ -158,9 +159,9 @@ fn the_cib_port_accepts_only_a_users_own_key() {
 #[test]
 fn a_readable_or_malformed_key_list_closes_the_cib_port() {
     let readable = private("bob:01\n");
-    fs::set_permissions(&readable.0, fs::Permissions::from_mode(0o640)).unwrap();
+    fs::set_permissions(&readable.path, fs::Permissions::from_mode(0o640)).unwrap();
     for (list, reason) in [(readable, "mode 0600"), (private("bob:01\nann:xyz\n"), "line 2")] {
-        let settings = Settings { user_keys_file: list.0.clone(), ..Settings::default() };
+        let settings = Settings { user_keys_file: list.path.clone(), ..Settings::default() };
         let message = failure(Connection::new(Role::Server, Security::Anonymous, &settings));
         assert!(message.contains(reason), "{message}");
     }
