@@ -11,11 +11,11 @@
 //! Sources: the D-Bus Specification, `org.freedesktop.systemd1(5)`, and the calls that Debian's
 //! Pacemaker 2.1.5 makes on the bus.
 
+mod blocking;
 mod bus;
-mod list;
 mod message;
 mod systemd;
 
+pub use blocking::{QueryError, agents, description, exists};
 pub use bus::CallError;
-pub use list::{QueryError, agents, description, exists};
 pub use systemd::{DROP_IN, Systemd};

@@ -34,20 +34,20 @@
 
 mod agent;
 mod attribute;
-mod check;
 mod date;
-mod facts;
+mod date_check;
+mod evaluate;
 mod findings;
-mod judge;
+mod input;
 mod patterns;
 mod reference;
 mod sets;
 mod value;
 
-pub use check::{DateCheckError, in_effect};
-pub use facts::{Facts, Match, Values};
+pub use date_check::{DateCheckError, in_effect};
+pub use evaluate::{OVER_LIMIT, date_expression, evaluate, evaluate_all, evaluate_to_code};
 pub use findings::{Complaint, Findings, Severity};
-pub use judge::{OVER_LIMIT, date_expression, evaluate, evaluate_all, evaluate_to_code};
+pub use input::{Facts, Match, Values};
 pub use patterns::{Groups, PatternError, Patterns};
 pub use reference::resolve;
 pub use sets::{Sets, Table};

@@ -1,14 +1,14 @@
 //! Upgrades a CIB to a newer schema, with the same result as Pacemaker [SCHEMA-6].
 //!
 //! Most steps only change `validate-with`, because the document is already valid in the next
-//! version. Three steps transform it: 1.3 to 2.0 ([`permissions`]), 2.10 to 3.0 ([`to_three`]) and 3.10
+//! version. Three steps transform it: 1.3 to 2.0 ([`to_two`]), 2.10 to 3.0 ([`to_three`]) and 3.10
 //! to 4.0 ([`to_four`]).
 
 mod error;
-mod permissions;
 mod references;
 mod to_four;
 mod to_three;
+mod to_two;
 
 use ha_xml::Document;
 
@@ -116,7 +116,7 @@ fn transform(
     let mut upgraded = document.snapshot();
     let mut step_notes = Vec::new();
     let result = match next.major {
-        2 => permissions::upgrade(&mut upgraded).map_err(TransformError::Edit),
+        2 => to_two::upgrade(&mut upgraded).map_err(TransformError::Edit),
         3 => transform_to_three(&mut upgraded, &mut step_notes),
         _ => to_four::convert(document, &mut step_notes).map(|converted| upgraded = converted),
     };

@@ -1,7 +1,7 @@
 //! Validates a whole document, or only a change to one.
 
 mod check;
-mod names;
+mod ids;
 #[cfg(test)]
 mod tests;
 
@@ -14,7 +14,7 @@ use crate::Version;
 use crate::grammar::{ElementId, Grammar};
 use check::ElementChecker;
 
-pub use names::{Names, NamesChange};
+pub use ids::{Names, NamesChange};
 
 /// Validation stops after this many violations.
 pub const MAX_VIOLATIONS: usize = 50;
