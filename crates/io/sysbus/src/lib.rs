@@ -13,9 +13,11 @@
 
 mod blocking;
 mod bus;
+mod drop_in;
 mod message;
 mod systemd;
 
 pub use blocking::{QueryError, agents, description, exists};
 pub use bus::CallError;
-pub use systemd::{DROP_IN, Systemd};
+pub use drop_in::DROP_IN;
+pub use systemd::Systemd;

@@ -1,11 +1,11 @@
-//! Executes a [`UnitCall`] as D-Bus calls to systemd, and maintains the unit's drop-in file.
+//! Executes a [`UnitCall`] as D-Bus calls to systemd.
 
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use sansio::edge::{UnitAnswer, UnitCall, UnitRefusal, UnitState, UnitVerb};
 
 use crate::bus::{Bus, CallError, Connection};
+use crate::drop_in;
 use crate::message::{Call, Value};
 
 const SYSTEMD: &str = "org.freedesktop.systemd1";
@@ -18,8 +18,6 @@ const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 /// The error that is reported for a unit that cannot be loaded.
 const INVALID_NAME: &str = "org.freedesktop.systemd1.InvalidName";
 
-/// The file name of Pacemaker's drop-in within `UNIT.d`.
-pub const DROP_IN: &str = "50-pacemaker.conf";
 /// The directory of runtime drop-ins, which do not survive a reboot.
 const DROP_IN_ROOT: &str = "/run/systemd/system";
 /// The default address of the system bus.
@@ -127,7 +125,7 @@ impl Systemd {
         let bus = self.bus.connection().await?;
         // Load first, so that a unit that systemd rejects gets no drop-in.
         let path = load(&bus, unit).await?;
-        let changed = write_drop_in(&self.drop_ins, unit, drop_in).unwrap_or_else(|error| {
+        let changed = drop_in::write(&self.drop_ins, unit, drop_in).unwrap_or_else(|error| {
             // Start anyway, as Pacemaker does. The drop-in's ordering matters only at shutdown.
             tracing::error!("Cannot write the drop-in of systemd unit {unit}: {error}");
             false
@@ -141,7 +139,7 @@ impl Systemd {
     async fn stop(&self, unit: &str) -> Result<UnitAnswer, CallError> {
         let bus = self.bus.connection().await?;
         load(&bus, unit).await?;
-        let was_removed = remove_drop_in(&self.drop_ins, unit).unwrap_or_else(|error| {
+        let was_removed = drop_in::remove(&self.drop_ins, unit).unwrap_or_else(|error| {
             tracing::warn!("Cannot remove the drop-in of systemd unit {unit}: {error}");
             false
         });
@@ -299,53 +297,6 @@ fn to_refusal(error: CallError) -> UnitRefusal {
     }
 }
 
-fn unit_directory(drop_ins: &Path, unit: &str) -> PathBuf {
-    drop_ins.join(format!("{unit}.d"))
-}
-
-/// Writes the drop-in, and returns whether that changed it. The I/O blocks the event loop, which is
-/// acceptable because `/run` is in memory.
-fn write_drop_in(drop_ins: &Path, unit: &str, text: &str) -> io::Result<bool> {
-    use std::io::Write;
-    use std::os::unix::fs::PermissionsExt;
-
-    let directory = unit_directory(drop_ins, unit);
-    let file = directory.join(DROP_IN);
-    if std::fs::read(&file).is_ok_and(|current| current == text.as_bytes()) {
-        return Ok(false);
-    }
-    std::fs::create_dir_all(&directory)?;
-    // systemd reads only `*.conf`, so it never sees a partly written file.
-    let temporary = directory.join(format!("{DROP_IN}.new"));
-    match std::fs::remove_file(&temporary) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
-    let mut options = std::fs::OpenOptions::new();
-    let mut new = options.write(true).create_new(true).open(&temporary)?;
-    new.write_all(text.as_bytes())?;
-    // Override the umask, because systemd warns about files that are not world-readable.
-    for (path, mode) in [(&directory, 0o755), (&temporary, 0o644)] {
-        std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))?;
-    }
-    std::fs::rename(&temporary, &file)?;
-    Ok(true)
-}
-
-/// Removes the drop-in, and returns whether it existed.
-fn remove_drop_in(drop_ins: &Path, unit: &str) -> io::Result<bool> {
-    let directory = unit_directory(drop_ins, unit);
-    match std::fs::remove_file(directory.join(DROP_IN)) {
-        Ok(()) => {
-            // This fails, as intended, if the directory has other drop-ins.
-            let _ = std::fs::remove_dir(&directory);
-            Ok(true)
-        }
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(error),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -365,20 +316,6 @@ mod tests {
         for bad in ["../x.service", "a/b.service", ".service", "@.service", "a b", "a\n", &long] {
             assert!(!is_unit_name(bad), "{bad}");
         }
-    }
-
-    #[test]
-    fn drop_ins_come_once_and_go() {
-        let temporary = tempfile::tempdir().expect("a temporary directory");
-        let root = temporary.path().join("system");
-        let file = root.join("x.service.d").join(DROP_IN);
-        assert!(write_drop_in(&root, "x.service", "[Unit]\n").expect("written"));
-        assert!(!write_drop_in(&root, "x.service", "[Unit]\n").expect("the same"));
-        assert!(write_drop_in(&root, "x.service", "[Unit]\n#\n").expect("another"));
-        assert_eq!(std::fs::read_to_string(&file).expect("there"), "[Unit]\n#\n");
-        assert!(remove_drop_in(&root, "x.service").expect("removed"));
-        assert!(!remove_drop_in(&root, "x.service").expect("not there"));
-        assert!(!root.join("x.service.d").exists());
     }
 
     #[test]
