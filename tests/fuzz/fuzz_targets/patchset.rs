@@ -1,7 +1,7 @@
 //! A document and, on the next line, a patchset: all of it is applied, or nothing.
 #![no_main]
 
-use ha_xml::patchset::{self, Check};
+use ha_xml::patchset::{self, ApplyChecks};
 use ha_xml::{Document, Form};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
@@ -13,7 +13,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     };
     let before = doc.to_text(Form::UNFORMATTED);
     let count = doc.count();
-    if patchset::apply(&mut doc, patch.root(), Check::default()).is_err() {
+    if patchset::apply(&mut doc, patch.root(), ApplyChecks::default()).is_err() {
         assert_eq!(doc.to_text(Form::UNFORMATTED), before);
     }
     assert!(doc.count() <= count + patch.count());

@@ -9,7 +9,7 @@ use system_libs::regex::Regex;
 /// # Errors
 /// What is wrong with the pattern, in the C library's words.
 pub fn matching(pattern: &str, names: &[&str]) -> Result<Vec<bool>, String> {
-    let pattern = Regex::new(pattern, false)?;
+    let pattern = Regex::new(pattern, false).map_err(|error| error.to_string())?;
     Ok(names.iter().map(|name| pattern.matches(name)).collect())
 }
 

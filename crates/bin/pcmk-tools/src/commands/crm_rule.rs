@@ -98,9 +98,14 @@ fn check(cib: &Document, now: Time, started: &mut Started) -> ExitCode {
         let judged = in_effect(cib, rule, &facts, &mut Findings::default());
         let code = match judged {
             Ok(code) => code,
-            Err(refused) => refused.code,
+            Err(refused) => refused.code(),
         };
-        tell(&mut started.output, rule, code, judged.err().map(|refused| refused.why));
+        tell(
+            &mut started.output,
+            rule,
+            code,
+            judged.err().map(|error| error.to_string()).as_deref(),
+        );
         if code != ReturnCode::OK {
             result = code;
         }

@@ -8,7 +8,7 @@
 //! 2.1.9.
 //!
 //! ```
-//! use pcmk_types::time::{Here, Time};
+//! use pcmk_types::time::{LocalClock, Time};
 //! use ha_xml::Document;
 //! use rules::{AttributeSets, Findings, RuleInput};
 //! use std::collections::BTreeMap;
@@ -23,7 +23,7 @@
 //! </primitive>"##).unwrap();
 //! let mut findings = Findings::default();
 //! let mut stickiness = |text| {
-//!     let now = Time::parse(text, Here::default()).unwrap();
+//!     let now = Time::parse(text, LocalClock::default()).unwrap();
 //!     let mut values: BTreeMap<&str, &str> = BTreeMap::new();
 //!     AttributeSets::new("meta_attributes").unpack(cib.root(), &RuleInput::at(now), &mut findings, &mut values);
 //!     values["resource-stickiness"]

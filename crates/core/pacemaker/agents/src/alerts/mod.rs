@@ -13,12 +13,12 @@
 //! use agents::alerts::{Event, Moment, orders, unpack};
 //! use pcmk_types::time::Time;
 //! use ha_xml::Document;
-//! use rules::{Facts, Findings};
+//! use rules::{Findings, RuleInput};
 //!
 //! let alerts = Document::parse(br#"<alerts><alert id="log" path="/etc/log.sh">
 //!   <recipient id="r" value="/var/log/alerts"/></alert></alerts>"#).unwrap();
 //! let now = Time::from_epoch(1_700_000_000);
-//! let list = unpack(alerts.root(), &Facts::at(now), &mut Findings::default());
+//! let list = unpack(alerts.root(), &RuleInput::at(now), &mut Findings::default());
 //! let event = Event::Node { node: "n1", id: 1, state: "lost" };
 //! let told = orders(&list, &event, &Moment { time: now, microseconds: 5, zone: "UTC" });
 //! assert_eq!(told[0].path, "/etc/log.sh");

@@ -83,7 +83,7 @@ impl Plan {
         let names: Vec<&str> = self.top.iter().map(|rsc| &*self[*rsc].id).collect();
         let captures = match self.patterns {
             Some(patterns) => patterns.captures(pattern, &names),
-            None => Err("this program has no regular expression matcher".to_owned()),
+            None => Err(rules::PatternError::NoMatcher),
         };
         let captures = match captures {
             Ok(captures) => captures,
