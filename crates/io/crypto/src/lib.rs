@@ -12,12 +12,14 @@
 pub mod authkey;
 pub mod envelope;
 pub mod knet_envelope;
-pub mod shield;
+pub mod protector;
 pub mod suite;
 
 pub use authkey::{Authkey, KeyError};
 pub use envelope::Envelope;
 pub use knet_envelope::KnetEnvelope;
+// COMPAT: crypto::shield => crypto::protector
+pub use protector as shield;
 pub use suite::{Cipher, Hash};
 
 /// The mistakes that can be planted.

@@ -9,9 +9,9 @@
 //! Requirements: docs/spec/crypto.md, CRYPT-4 to CRYPT-7. [`MUTANTS`] lists the
 //! mistakes that a campaign plants.
 
-mod gate;
-mod life;
-mod reports;
+mod filter;
+mod incarnation;
+mod log_limiter;
 mod window;
 
 use std::collections::BTreeMap;
@@ -19,9 +19,9 @@ use std::collections::BTreeMap;
 use sansio::cluster::Node;
 use sansio::mutant;
 
-pub use gate::{Gate, Refusal, Why};
-pub use life::{Life, Stamper, start_file};
-pub use reports::Reports;
+pub use filter::{Gate, Refusal, Why};
+pub use incarnation::{Life, Stamper, start_file};
+pub use log_limiter::Reports;
 use window::Window;
 
 /// The mistakes that can be planted.

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use sansio::Mono;
 use sansio::cluster::{Node, RingId};
 
-use super::window::{SPAN, Window};
+use super::sort_queue::{SPAN, Window};
 use super::{Station, Timer};
 use crate::message::{HoldCancel, MAX_RETRANSMITS, Mcast, OrfToken, RetransmitItem};
 use crate::seq::{before, before_or_at};

@@ -10,7 +10,7 @@ use sansio::edge::Level;
 
 use super::gather::{Cause, Gather, Lists};
 use super::recovery::Recovery;
-use super::window::History;
+use super::sort_queue::History;
 use super::{Phase, Station, Timer};
 use crate::message::{CommitEntry, CommitToken, Join};
 use crate::seq::before;

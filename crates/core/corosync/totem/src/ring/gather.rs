@@ -8,7 +8,7 @@ use sansio::cluster::Node;
 use sansio::edge::Level;
 
 use super::commit::Commit;
-use super::window::History;
+use super::sort_queue::History;
 use super::{ExitReason, Output, Phase, Station, Timer};
 use crate::message::{CommitToken, Join, MAX_NODES, Mcast};
 

@@ -22,12 +22,12 @@ mod exclusion;
 mod gather;
 mod operational;
 mod recovery;
-mod reserve;
-mod station;
+mod reservation;
+mod context;
 mod streak;
-mod transport;
-mod vocabulary;
-mod window;
+mod transport_hints;
+mod edge;
+mod sort_queue;
 
 use std::collections::BTreeSet;
 
@@ -40,16 +40,16 @@ use crate::group::{Class, Group, Submission, SubmitError};
 use crate::message::{Join, MAX_NODES, Message};
 use crate::stats::Stats;
 use crate::timing::Timing;
-pub use vocabulary::{Config, ExitReason, Input, Output, Timer, To};
+pub use edge::{Config, ExitReason, Input, Output, Timer, To};
 
 use commit::Commit;
 use exclusion::Exclusions;
 use gather::{Cause, Gather, Lists};
 use operational::Operational;
 use recovery::Recovery;
-use reserve::Reserve;
-use station::Station;
-use window::History;
+use reservation::Reserve;
+use context::Station;
+use sort_queue::History;
 
 /// A node's phase.
 #[derive(Clone, Debug)]

@@ -8,9 +8,9 @@ use sansio::edge::Level;
 
 use super::circulation::{Circulation, Source, Visit};
 use super::gather::{Cause, Gather, Lists};
-use super::station::Upward;
+use super::context::Upward;
 use super::streak::SendingStreak;
-use super::window::History;
+use super::sort_queue::History;
 use super::{Phase, Station, Timer};
 use crate::message::{Join, Mcast, MergeDetect, OrfToken, Place};
 use crate::seq::earlier;

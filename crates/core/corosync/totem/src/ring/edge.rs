@@ -7,7 +7,7 @@ use sansio::cluster::Node;
 use sansio::cluster::ring::{Configuration, Event};
 use sansio::edge::{Level, PersistId};
 
-use super::reserve::Reserve;
+use super::reservation::Reserve;
 use crate::group::{Class, Delivery, Group, QueueLevel};
 use crate::timing::Timing;
 

@@ -11,7 +11,7 @@ use sansio::edge::Level;
 use sansio::{Mono, Outbox, Rng, TimerTable};
 
 use super::exclusion::Exclusions;
-use super::reserve::{Request, Reserve, STEP};
+use super::reservation::{Request, Reserve, STEP};
 use super::{Config, ExitReason, Output, Timer, To};
 use crate::group::{Assembler, Delivery, Group, Lanes, frame_room};
 use crate::message::Mcast;
