@@ -1,19 +1,18 @@
-//! The Totem single ring protocol (Amir, Moser, Melliar-Smith, Agarwal and
-//! Ciarfella, 1995) as Corosync 3 speaks it, with its process groups on top.
+//! The Totem single-ring protocol (Amir, Moser, Melliar-Smith, Agarwal and Ciarfella, 1995),
+//! wire-compatible with Corosync 3, and Corosync's process group layer (totempg) above it.
 //!
-//! [`Totem`] is one node: datagrams and messages of the local services go in;
-//! datagrams, ordered messages and membership changes (extended virtual
-//! synchrony) come out. It is a pure core: sockets, ciphers, files and clocks
-//! are its driver's.
+//! [`Totem`] is one node. Its inputs are datagrams and the messages of the local services. Its
+//! outputs are datagrams, totally ordered messages and configuration changes, with the guarantees
+//! of extended virtual synchrony. It is a pure core, whose driver provides sockets, encryption,
+//! files and the clock.
 //!
 //! ```text
-//!  services ── submit ──▶ group::Lanes ── frames ──▶ ring ── datagrams ──▶ driver
-//!  services ◀─ Deliver ── group::Assembler ◀─ ordered frames ── ring ◀──── driver
+//!   services ── submit ──▶ group::SendQueues ──── frames ───▶ ring ── datagrams ──▶ driver
+//!   services ◀─ Deliver ── group::Assembler ◀─ ordered frames ─ ring ◀─ datagrams ── driver
 //! ```
 //!
-//! `docs/spec/totem.md` has the layouts, the requirements that the code cites,
-//! and where this differs from the paper and from the reference. [`MUTANTS`]
-//! lists the mistakes that a campaign plants.
+//! `docs/spec/totem.md` has the wire format, the requirements that the code cites, and the
+//! differences from the paper and from upstream.
 
 pub mod failure_detector;
 mod group;
@@ -25,10 +24,10 @@ mod timing;
 
 pub use group::{Class, Delivery, Group, QueueLevel, SubmitError, shown_mtu};
 pub use ring::{Config, ExitReason, Input, Output, Timer, To, Totem};
-pub use stats::{Averages, Stats};
+pub use stats::{Stats, TokenAverages};
 pub use timing::{BadTiming, Timing};
 
-/// The planted mistakes: two for each requirement marked safety.
+/// The mutants that the tests must detect, two for each safety requirement.
 pub const MUTANTS: &[&str] = &[
     "TOTEM-3/remove",
     "TOTEM-3/weaken",

@@ -1,20 +1,16 @@
-//! Sequence numbers of messages and tokens: 32 bits that wrap.
+//! Comparison of the 32-bit sequence numbers of messages and tokens, which wrap around.
 //!
-//! Two numbers are compared by the sign of their difference, which is right
-//! while they are less than half the range apart; everything that is compared
-//! here lies within one window of 16,384.
+//! Two numbers are compared by the sign of their difference. That is correct while they are less
+//! than half the range apart, and valid numbers lie within one sort queue of 16,384.
 
-/// Whether `a` comes before `b`.
 pub(crate) fn before(a: u32, b: u32) -> bool {
     a != b && b.wrapping_sub(a) < 1 << 31
 }
 
-/// Whether `a` comes before `b` or is the same.
 pub(crate) fn before_or_at(a: u32, b: u32) -> bool {
     a == b || before(a, b)
 }
 
-/// The earlier of two.
 pub(crate) fn earlier(a: u32, b: u32) -> u32 {
     if before(a, b) { a } else { b }
 }

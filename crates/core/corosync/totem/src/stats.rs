@@ -1,23 +1,23 @@
-//! What `stats.srp.*` of cmap shows.
+//! The statistics that cmap shows as `stats.srp.*`.
 
 use std::collections::VecDeque;
 
 use sansio::Mono;
 
-/// How many visits of the token the averages look back.
-const VISITS: usize = 100;
-/// Gatherings in a row after which something is wrong with the network.
-const MANY_GATHERS: u32 = 3;
+/// The number of token visits over which the averages are computed.
+const MAX_VISITS: usize = 100;
+/// More consecutive failed GATHER rounds than this suggest a network fault.
+const MAX_CONTINUOUS_GATHERS: u32 = 3;
 
 macro_rules! counters {
     ($($(#[$meta:meta])* $name:ident),+ $(,)?) => {
-        /// Counters since the start, by their names in cmap.
+        /// The counters since the start. The fields have the names of their cmap keys.
         #[derive(Clone, Debug, Default, PartialEq, Eq)]
         pub struct Stats {
             $($(#[$meta])* pub $name: u64,)+
-            /// Gatherings in a row that reached no consensus.
+            /// The number of consecutive GATHER rounds that ended without a commit token.
             pub continuous_gather: u32,
-            visits: VecDeque<Visit>,
+            visits: VecDeque<TokenVisit>,
         }
 
         impl Stats {
@@ -34,9 +34,9 @@ counters! {
     orf_token_tx,
     /// Tokens received.
     orf_token_rx,
-    /// Merge detections sent.
+    /// Merge detect messages sent.
     memb_merge_detect_tx,
-    /// Merge detections received.
+    /// Merge detect messages received.
     memb_merge_detect_rx,
     /// Joins sent.
     memb_join_tx,
@@ -44,7 +44,7 @@ counters! {
     memb_join_rx,
     /// Ordered messages sent.
     mcast_tx,
-    /// Ordered messages sent again.
+    /// Ordered messages retransmitted.
     mcast_retx,
     /// Ordered messages received.
     mcast_rx,
@@ -52,34 +52,34 @@ counters! {
     memb_commit_token_tx,
     /// Commit tokens received.
     memb_commit_token_rx,
-    /// Requests to end the holding of the token sent.
+    /// Hold cancel messages sent.
     token_hold_cancel_tx,
-    /// Such requests received.
+    /// Hold cancel messages received.
     token_hold_cancel_rx,
     /// Rings installed.
     operational_entered,
-    /// Tokens lost in a standing ring.
+    /// Tokens lost in OPERATIONAL.
     operational_token_lost,
-    /// Times that gathering began.
+    /// Times that GATHER was entered or restarted.
     gather_entered,
-    /// Times that an agreed membership was not formed in time.
+    /// Times that no commit token followed a consensus.
     gather_token_lost,
-    /// Times that a membership was committed to.
+    /// Times that COMMIT was entered.
     commit_entered,
-    /// Tokens lost while committing.
+    /// Tokens lost in COMMIT.
     commit_token_lost,
-    /// Times that recovery began.
+    /// Times that RECOVERY was entered.
     recovery_entered,
-    /// Tokens lost in recovery.
+    /// Times that RECOVERY was abandoned, because of a lost token or a join.
     recovery_token_lost,
-    /// Times that consensus was not reached in time.
+    /// Timeouts in GATHER, while waiting for consensus or for the commit token.
     consensus_timeouts,
-    /// Messages dropped: malformed, foreign, or not believed.
+    /// Messages dropped because they were malformed, invalid, stale or from another ring.
     rx_msg_dropped,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Visit {
+struct TokenVisit {
     received: Mono,
     sent: Option<Mono>,
     backlog: u32,
@@ -87,31 +87,30 @@ struct Visit {
 
 /// Averages over the last visits of the token.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Averages {
+pub struct TokenAverages {
     /// `mtt_rx_token`: mean time between two visits, in milliseconds.
     pub mtt_rx_token_ms: u64,
-    /// `avg_token_workload`: mean time that the token was here, in milliseconds.
+    /// `avg_token_workload`: mean time that the token stayed at this node, in milliseconds.
     pub avg_token_workload_ms: u64,
-    /// `avg_backlog_calc`: mean number of frames that waited.
+    /// `avg_backlog_calc`: mean number of frames that were waiting when the token arrived.
     pub avg_backlog_calc: u64,
 }
 
 impl Stats {
-    /// Whether gathering has failed so often that a firewall is likely
+    /// Whether GATHER has failed so often that a firewall is the likely cause
     /// (`firewall_enabled_or_nic_failure`).
     pub fn is_firewall_likely(&self) -> bool {
-        self.continuous_gather > MANY_GATHERS
+        self.continuous_gather > MAX_CONTINUOUS_GATHERS
     }
 
-    /// When the token was here last (`time_since_token_last_received`).
+    /// When the token last arrived (for `time_since_token_last_received`).
     pub fn token_received_at(&self) -> Option<Mono> {
         self.visits.back().map(|visit| visit.received)
     }
 
-    /// The averages.
-    pub fn averages(&self) -> Averages {
+    pub fn averages(&self) -> TokenAverages {
         let pairs = self.visits.iter().zip(self.visits.iter().skip(1));
-        let mut sums = Averages::default();
+        let mut sums = TokenAverages::default();
         let mut count = 0;
         let ms = |from: Mono, to: Mono| u64::try_from((to - from).as_millis()).unwrap_or(u64::MAX);
         for (earlier, visit) in pairs {
@@ -121,7 +120,7 @@ impl Stats {
             count += 1;
         }
         let mean = |sum: u64| sum / u64::max(count, 1);
-        Averages {
+        TokenAverages {
             mtt_rx_token_ms: mean(sums.mtt_rx_token_ms),
             avg_token_workload_ms: mean(sums.avg_token_workload_ms),
             avg_backlog_calc: mean(sums.avg_backlog_calc),
@@ -129,10 +128,10 @@ impl Stats {
     }
 
     pub(crate) fn token_received(&mut self, now: Mono, backlog: u32) {
-        if self.visits.len() == VISITS {
+        if self.visits.len() == MAX_VISITS {
             self.visits.pop_front();
         }
-        self.visits.push_back(Visit { received: now, sent: None, backlog });
+        self.visits.push_back(TokenVisit { received: now, sent: None, backlog });
     }
 
     pub(crate) fn token_sent(&mut self, now: Mono) {
@@ -150,13 +149,13 @@ mod tests {
     #[test]
     fn averages_are_over_the_last_visits() {
         let mut stats = Stats::default();
-        assert_eq!(stats.averages(), Averages::default());
+        assert_eq!(stats.averages(), TokenAverages::default());
         for visit in 0..200 {
             stats.token_received(Mono(visit * 10_000_000), 4);
             stats.token_sent(Mono(visit * 10_000_000 + 3_000_000));
         }
         let expected =
-            Averages { mtt_rx_token_ms: 10, avg_token_workload_ms: 3, avg_backlog_calc: 4 };
+            TokenAverages { mtt_rx_token_ms: 10, avg_token_workload_ms: 3, avg_backlog_calc: 4 };
         assert_eq!(stats.averages(), expected);
         assert_eq!(stats.orf_token_tx, 200);
         assert!(stats.counters().contains(&("orf_token_tx", 200)));

@@ -1,4 +1,5 @@
-//! What this node has observed of one member since that member's last message.
+//! The evidence that one member has failed, which this node has collected since that member's last
+//! message.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,7 +15,7 @@ const AFTER_REFUSAL: Duration = Duration::from_millis(300);
 pub(crate) struct Evidence {
     first_probe: Option<Mono>,
     refused_links: BTreeSet<u8>,
-    /// When the last of the links was refused.
+    /// When "port unreachable" had been received on every link.
     refused_at: Option<Mono>,
 }
 
@@ -23,7 +24,8 @@ impl Evidence {
         self.first_probe.get_or_insert(now);
     }
 
-    /// A firewall on one link must not turn a short pause into a failure, so all `links` count.
+    /// Records an ICMP "port unreachable". It counts only when all `links` have had one, because a
+    /// firewall on one link must not turn a short pause into a failure.
     pub(crate) fn on_refusal(&mut self, now: Mono, link: u8, links: usize) {
         self.refused_links.insert(link);
         if self.refused_links.len() >= links || mutant::active("FAST-1/weaken") {
@@ -31,18 +33,21 @@ impl Evidence {
         }
     }
 
-    /// Leaves out a time in which this process did not run. An answer may be waiting in its socket.
+    /// Discounts a time in which this process did not run. An answer may be waiting in its socket.
     pub(crate) fn on_own_pause(&mut self, now: Mono, pause: Duration) {
         for time in [&mut self.first_probe, &mut self.refused_at].into_iter().flatten() {
             *time = now.min(*time + pause + MARGIN);
         }
     }
 
+    /// Whether a probe is overdue, or all links have been refused.
     pub(crate) fn is_suspicious(&self, now: Mono) -> bool {
         self.refused_at.is_some() || self.first_probe.is_some_and(|at| at + INTERVAL <= now)
     }
 
-    /// Evidence that has excluded no member for a token timeout shows only a broken path.
+    /// Whether all members should probe each other. The alarm ends a token timeout after the
+    /// evidence is complete: if the member has not been excluded by then, only the path to it is
+    /// broken.
     pub(crate) fn is_alarming(&self, now: Mono, token: Duration) -> bool {
         self.is_suspicious(now) && self.complete_at(token).is_none_or(|at| now < at + token)
     }

@@ -22,7 +22,7 @@ pub(crate) struct ProbeMessage {
     /// The sender suspects a member, and asks the receiver to probe all members.
     pub(crate) is_alarm: bool,
     pub(crate) ring: RingId,
-    /// Grows with each message of the sender's process.
+    /// Increases with each message of the sender's process, so that older reports are recognized.
     pub(crate) number: u64,
     /// The members against which the sender has evidence.
     pub(crate) failed: BTreeSet<Node>,

@@ -1,8 +1,9 @@
-//! Finds the members of a ring that no other member can reach, sooner than totem's consensus timeout.
+//! Detects ring members that no other member can reach, sooner than totem's consensus timeout.
 //!
-//! Each member probes its successor. When a probe is overdue, all members probe each other, and
-//! every message reports the members against which its sender has evidence. The owner decides when
-//! the detector may run, and acts on [`Output::Failed`]. See `docs/spec/fast-failover.md`.
+//! Each member probes its successor. When a probe is overdue, it raises an *alarm*, and all members
+//! probe each other. Every message reports the members against which its sender has evidence. The
+//! caller decides when the detector may run, and acts on [`Output::Failed`]. See
+//! `docs/spec/fast-failover.md`.
 
 mod evidence;
 mod message;
@@ -24,12 +25,11 @@ pub use message::is_probe;
 const INTERVAL: Duration = Duration::from_millis(50);
 /// Allows for a round trip, and for timers that fire late.
 const MARGIN: Duration = Duration::from_millis(25);
-/// How long an alarm or a report counts. It outlasts one lost message.
+/// How long an alarm or a report stays valid. It outlasts one lost message.
 const LIFETIME: Duration = Duration::from_millis(125);
 /// The ring in the answers of a detector that is not running.
 const NO_RING: RingId = RingId { rep: Node(0), seq: 0 };
 
-/// What a running detector watches.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WatchedRing {
     /// The ring that was installed last.
@@ -42,12 +42,12 @@ pub struct WatchedRing {
     pub links: usize,
 }
 
-/// What the owner must do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Send a datagram directly to this node, on all links.
     Send(Node, Vec<u8>),
-    /// All other members of this ring have evidence against these. It repeats while that holds.
+    /// All remaining members of this ring have evidence against these nodes. It is repeated for as
+    /// long as that holds.
     Failed(RingId, BTreeSet<Node>),
 }
 
@@ -97,10 +97,11 @@ impl FailureDetector {
     /// Handles a datagram for which [`is_probe`] holds.
     ///
     /// # Errors
-    /// It is malformed, and has no effect.
+    /// The datagram is malformed. It then has no effect.
     pub fn receive(&mut self, now: Mono, datagram: &[u8]) -> Result<(), Malformed> {
         let message = ProbeMessage::decode(datagram)?;
         let from = message.from;
+        // Any message proves that its sender is alive, whichever ring it names.
         self.failed.remove(&from);
         if message.wants_answer {
             let answer = self.next_message(false, false).encode(from);
@@ -109,6 +110,7 @@ impl FailureDetector {
         let Some(evidence) = self.evidence.get_mut(&from) else { return Ok(()) };
         *evidence = Evidence::default();
         if message.ring != self.ring_id() {
+            // The sender no longer watches this ring, so its last report confirms nothing.
             self.reports.entry(from).and_modify(|(report, _)| report.failed.clear());
         } else if self.reports.get(&from).is_none_or(|(last, _)| last.number < message.number) {
             if message.is_alarm {
@@ -120,7 +122,7 @@ impl FailureDetector {
         Ok(())
     }
 
-    /// Notes an ICMP "port unreachable" for a node's address on a link.
+    /// Records an ICMP "port unreachable" for a node's address on a link.
     pub fn on_refusal(&mut self, now: Mono, node: Node, link: u8) {
         let (Some(ring), Some(evidence)) = (&self.ring, self.evidence.get_mut(&node)) else {
             return;
@@ -136,9 +138,10 @@ impl FailureDetector {
         (!self.evidence.is_empty()).then_some(self.next_round)
     }
 
-    /// Weighs the evidence, and sends the next probes.
+    /// Evaluates the evidence, and sends the next probes.
     pub fn handle_timeout(&mut self, now: Mono) {
         let Some(token) = self.ring.as_ref().map(|ring| ring.token) else { return };
+        // A timer that expires late shows that this process was paused.
         let late = now - self.next_round.min(now);
         self.next_round = now + INTERVAL;
         self.failed.clear();
@@ -156,7 +159,6 @@ impl FailureDetector {
         self.decide(now);
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
@@ -181,7 +183,8 @@ impl FailureDetector {
         }
     }
 
-    /// [FAST-2] Every member that would remain must have reported the same evidence just now.
+    /// [FAST-2] Reports the failed members if every member that would remain has recently reported
+    /// evidence against all of them.
     fn decide(&mut self, now: Mono) {
         let confirms = |node: &Node| {
             self.reports.get(node).is_some_and(|(report, at)| {

@@ -9,7 +9,7 @@ struct Cluster {
     now: Mono,
     in_flight: Vec<(u32, Vec<u8>)>,
     paused: Vec<u32>,
-    /// These do not reach node 4.
+    /// These nodes and node 4 cannot reach each other.
     cut_off: Vec<u32>,
     /// On these links, every datagram to node 4 causes an ICMP message.
     refusing: Vec<u8>,
@@ -29,7 +29,7 @@ impl Cluster {
         cluster
     }
 
-    /// Runs for so many milliseconds, or until a detector reports these failed nodes.
+    /// Runs for `ms` milliseconds, or until a detector reports failed nodes, which it returns.
     fn run(&mut self, ms: u32) -> Option<Vec<u32>> {
         (0..ms).find_map(|_| self.step())
     }

@@ -1,19 +1,19 @@
-//! The groups that a message is addressed to: a count and as many lengths (16
-//! bits each), then the names, then the message.
+//! The address at the start of each message, which names its groups: a 16-bit count, a 16-bit
+//! length for each group, and then the names.
 
 use bytes::Bytes;
 use sansio::wire::{Malformed, Reader};
 
-/// The groups that Corosync knows.
+/// The process groups that Corosync uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Group {
-    /// `a`: the services, each message with its service's id.
+    /// `a`: the messages of the services, each of which carries its service ID.
     Services,
-    /// `sync`: the barrier between the services after a membership change.
+    /// `sync`: the barrier that synchronizes the services after a membership change.
     Sync,
 }
 
-/// No sender addresses more groups at once.
+/// The most groups that one message may be addressed to.
 const MAX_GROUPS: usize = 32;
 
 impl Group {
@@ -26,7 +26,7 @@ impl Group {
         }
     }
 
-    /// What stands before a message to this group.
+    /// The encoded address of a message to this group alone.
     pub(super) fn prefix(self) -> &'static [u8] {
         match self {
             Self::Services => b"\x01\x00\x01\x00a",
@@ -34,8 +34,8 @@ impl Group {
         }
     }
 
-    /// Takes the address off a message: the known groups among those named,
-    /// and the message itself.
+    /// Splits a message into its groups and its payload. Unknown groups are omitted. `swapped` is
+    /// set if the sender uses the other byte order.
     pub(super) fn strip(message: &Bytes, swapped: bool) -> Result<(Vec<Self>, Bytes), Malformed> {
         let mut r = Reader::new(message);
         let count = length(&mut r, swapped)?;

@@ -1,8 +1,8 @@
-//! From frames to messages, one assembly for each sender.
+//! Reassembles messages from ordered frames, separately for each sender.
 //!
-//! A node that came while a message was on its way has not seen its beginning.
-//! It throws away what it gets of it, by the reference's rule to the letter,
-//! so that all nodes that came then deliver the same (docs/spec/totem.md).
+//! A node that joins while a fragmented message is in progress has missed its beginning. It
+//! discards the remaining frames by exactly upstream's rule, so that all nodes that joined at that
+//! time deliver the same messages [TOTEM-8].
 
 use std::collections::BTreeMap;
 
@@ -10,46 +10,46 @@ use bytes::{Buf, Bytes};
 use sansio::cluster::Node;
 use sansio::wire::{Malformed, Reader};
 
-use super::{ASSEMBLY_MAX, FRAME_LEN, Group};
+use super::{FRAME_HEADER_LEN, Group, MAX_ASSEMBLY_LEN};
 
-/// A message, whole, in its place in the order.
+/// A complete message, delivered in total order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivery {
-    /// Who sent it.
     pub from: Node,
-    /// Whom it is for.
     pub group: Group,
-    /// What was sent.
+    /// The payload, without the group address.
     pub bytes: Bytes,
-    /// Whether the sender's byte order is the other one.
+    /// Whether the sender uses the other byte order. The payload is then in that order too.
     pub swapped: bool,
 }
 
-/// All assemblies of a node. Those of the synchronization are apart: an
-/// ordinary message that was cut by a membership change goes on after it.
+/// The partial messages of all senders. Synchronization has its own assemblies, because an ordinary
+/// message that a membership change interrupts continues afterwards [TOTEM-9].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Assembler {
     ordinary: BTreeMap<Node, Assembly>,
     sync: BTreeMap<Node, Assembly>,
-    /// Which of them the next frames belong to.
-    pub(crate) syncing: bool,
+    /// Whether the next frames belong to the `sync` assemblies.
+    pub(crate) is_syncing: bool,
 }
 
+/// The fragments of one sender's current message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Assembly {
     data: Vec<u8>,
-    /// The mark that the next frame has to continue; 0: a beginning.
-    expected: u8,
-    throwing_away: bool,
+    /// The `continuation` that the next frame must have. It is 0 if no message is in progress.
+    expected_continuation: u8,
+    /// Whether frames are being discarded, because a message's beginning was missed.
+    is_discarding: bool,
 }
 
 impl Assembler {
-    /// Of a node that is in no ring yet.
+    /// An assembler for a node that is in no ring yet, and so will begin with a synchronization.
     pub(crate) fn syncing() -> Self {
-        Self { syncing: true, ..Self::default() }
+        Self { is_syncing: true, ..Self::default() }
     }
 
-    /// Takes a frame and hands out the messages that it completes.
+    /// Processes a frame, and calls `deliver` for each message that it completes.
     pub(crate) fn receive(
         &mut self,
         from: Node,
@@ -58,14 +58,14 @@ impl Assembler {
         deliver: &mut impl FnMut(Delivery),
     ) -> Result<(), Malformed> {
         let frame = FrameView::decode(body, swapped)?;
-        let set = if self.syncing { &mut self.sync } else { &mut self.ordinary };
+        let assemblies = if self.is_syncing { &mut self.sync } else { &mut self.ordinary };
         let is_complete = frame.fragmented == 0;
         let messages = match is_complete {
-            true => set.remove(&from).unwrap_or_default().take(frame),
-            false => set.entry(from).or_default().take(frame),
+            true => assemblies.remove(&from).unwrap_or_default().add_frame(frame),
+            false => assemblies.entry(from).or_default().add_frame(frame),
         };
         for mut message in messages {
-            // Nearly all messages are for the services alone, which needs no list of groups.
+            // Nearly all messages are for the services alone, so avoid allocating a list of groups.
             let group = Group::Services;
             if !swapped && message.starts_with(group.prefix()) {
                 message.advance(group.prefix().len());
@@ -80,41 +80,47 @@ impl Assembler {
         Ok(())
     }
 
-    /// Forgets what a node has begun that is not here any more.
-    pub(crate) fn forget(&mut self, node: Node) {
+    /// Discards the partial messages of a node that has left the ring.
+    pub(crate) fn remove_sender(&mut self, node: Node) {
         self.ordinary.remove(&node);
         self.sync.remove(&node);
     }
 }
 
 impl Assembly {
-    /// [TOTEM-8] Only what continues the last fragment completes it.
-    fn take(&mut self, frame: FrameView) -> Vec<Bytes> {
-        let fits = frame.continuation == self.expected
+    /// Returns the messages that `frame` completes.
+    ///
+    /// [TOTEM-8] A frame is used only if it continues the previous one. Otherwise all of it is
+    /// discarded, including any complete messages.
+    fn add_frame(&mut self, frame: FrameView) -> Vec<Bytes> {
+        let continues = frame.continuation == self.expected_continuation
             || sansio::mutant::active("TOTEM-8/remove")
             || (sansio::mutant::active("TOTEM-8/weaken") && frame.continuation > 1);
-        let ends_message = !frame.whole.is_empty();
+        let ends_message = !frame.final_pieces.is_empty();
         let mut messages = Vec::new();
-        if self.throwing_away {
-            self.throwing_away = frame.fragmented > 1;
-        } else if fits {
-            self.expected = frame.fragmented;
-            messages = self.complete(frame.whole);
+        if self.is_discarding {
+            // Discarding ends with the frame that has the message's last fragment. That frame's
+            // `fragmented` is 0, or 1 if another message begins in it.
+            self.is_discarding = frame.fragmented > 1;
+        } else if continues {
+            self.expected_continuation = frame.fragmented;
+            messages = self.complete(frame.final_pieces);
         } else {
-            self.throwing_away = true;
+            self.is_discarding = true;
         }
-        if let Some(rest) = frame.rest.as_ref().filter(|_| !self.throwing_away) {
+        if let Some(fragment) = frame.fragment.as_ref().filter(|_| !self.is_discarding) {
             if ends_message {
                 self.data.clear();
             }
-            self.data.extend_from_slice(rest);
+            self.data.extend_from_slice(fragment);
         }
-        if self.data.len() > ASSEMBLY_MAX {
-            *self = Self { throwing_away: true, ..Self::default() };
+        if self.data.len() > MAX_ASSEMBLY_LEN {
+            *self = Self { is_discarding: true, ..Self::default() };
         }
         messages
     }
 
+    /// Prepends the fragments received so far to the first of `messages`.
     fn complete(&mut self, mut messages: Vec<Bytes>) -> Vec<Bytes> {
         if let Some(first) = messages.first_mut().filter(|_| !self.data.is_empty()) {
             // Without spare capacity, `Bytes` needs no allocation of its own.
@@ -126,14 +132,16 @@ impl Assembly {
     }
 }
 
-/// A frame in its parts.
+/// A decoded frame, whose pieces refer to the received bytes.
 struct FrameView {
+    /// The fragment number of the last piece, or 0 if that piece ends its message.
     fragmented: u8,
+    /// The `fragmented` value of the sender's previous frame.
     continuation: u8,
-    /// Pieces that end a message.
-    whole: Vec<Bytes>,
-    /// The piece that goes on in the next frame.
-    rest: Option<Bytes>,
+    /// The pieces that end a message. All but the first are whole messages.
+    final_pieces: Vec<Bytes>,
+    /// The last piece, if its message continues in the next frame.
+    fragment: Option<Bytes>,
 }
 
 impl FrameView {
@@ -147,28 +155,28 @@ impl FrameView {
         if count == 0 {
             return Err(r.refuse("at least one message"));
         }
-        let mut at = FRAME_LEN + 2 * count;
-        let mut whole = Vec::with_capacity(count);
+        let mut at = FRAME_HEADER_LEN + 2 * count;
+        let mut final_pieces = Vec::with_capacity(count);
         for _ in 0..count {
             let len = order(r.u16("length of a message")?);
             let end = at + len;
             if end > body.len() {
                 return Err(r.refuse("messages within the frame"));
             }
-            whole.push(body.slice(at..end));
+            final_pieces.push(body.slice(at..end));
             at = end;
         }
         if at != body.len() {
             return Err(Malformed { at, wanted: "the end of the frame" });
         }
-        let rest = if fragmented == 0 { None } else { whole.pop() };
-        Ok(Self { fragmented, continuation, whole, rest })
+        let fragment = if fragmented == 0 { None } else { final_pieces.pop() };
+        Ok(Self { fragmented, continuation, final_pieces, fragment })
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Class, Lanes, Submission};
+    use super::super::{Class, SendQueues, Submission};
     use super::*;
 
     fn byte(at: usize) -> u8 {
@@ -176,14 +184,14 @@ mod tests {
     }
 
     fn frames(lens: &[usize]) -> Vec<Bytes> {
-        let mut lanes = Lanes::new(200, 1 << 20, 1 << 20);
-        lanes.sync_done();
+        let mut send_queues = SendQueues::new(200, 1 << 20, 1 << 20);
+        send_queues.sync_done();
         for len in lens {
             let bytes = (0..*len).map(byte).collect::<Vec<_>>().into();
             let message = Submission { group: Group::Services, safe: false, bytes };
-            lanes.submit(Class::Ordinary, message).unwrap();
+            send_queues.submit(Class::Ordinary, message).unwrap();
         }
-        std::iter::from_fn(|| lanes.next_frame()).map(|frame| frame.body.into()).collect()
+        std::iter::from_fn(|| send_queues.next_frame()).map(|frame| frame.body.into()).collect()
     }
 
     fn receive(assembler: &mut Assembler, frames: &[Bytes]) -> Vec<usize> {
@@ -207,8 +215,9 @@ mod tests {
         assert!(assembler.ordinary.is_empty());
     }
 
-    /// [TOTEM-8] Its frames are thrown away whole, as the reference does.
-    fn throws_the_unfinished_away() -> bool {
+    /// [TOTEM-8] Whether a receiver that misses the first frames of a message discards the others
+    /// entirely, as upstream does.
+    fn discards_message_without_beginning() -> bool {
         [1, 2, 3].iter().all(|missed| {
             let mut assembler = Assembler::default();
             let nothing = receive(&mut assembler, &frames(&[1000, 20])[*missed..]).is_empty();
@@ -218,7 +227,7 @@ mod tests {
 
     #[test]
     fn without_its_beginning_a_message_is_thrown_away() {
-        assert!(throws_the_unfinished_away());
+        assert!(discards_message_without_beginning());
     }
 
     #[cfg(debug_assertions)]
@@ -226,7 +235,8 @@ mod tests {
     fn planted_mistakes_in_assembly_are_found() {
         for mutant in ["TOTEM-8/remove", "TOTEM-8/weaken"] {
             sansio::mutant::set(Some(mutant));
-            let holds = std::panic::catch_unwind(throws_the_unfinished_away).unwrap_or(false);
+            let holds =
+                std::panic::catch_unwind(discards_message_without_beginning).unwrap_or(false);
             sansio::mutant::set(None);
             assert!(!holds, "{mutant} survives");
         }
@@ -237,9 +247,9 @@ mod tests {
         let (large, small) = (frames(&[1000]), frames(&[8]));
         let mut assembler = Assembler::default();
         assert!(receive(&mut assembler, &large[..3]).is_empty());
-        assembler.syncing = true;
+        assembler.is_syncing = true;
         assert_eq!(receive(&mut assembler, &small), [8]);
-        assembler.syncing = false;
+        assembler.is_syncing = false;
         assert_eq!(receive(&mut assembler, &large[3..]), [1000]);
     }
 
@@ -248,7 +258,7 @@ mod tests {
         let large = frames(&[1000]);
         let mut assembler = Assembler::default();
         receive(&mut assembler, &large[..3]);
-        assembler.forget(Node(1));
+        assembler.remove_sender(Node(1));
         assert!(receive(&mut assembler, &large[3..]).is_empty());
     }
 

@@ -1,4 +1,6 @@
-//! Process groups over the ring: packing, fragments, and who a message is for.
+//! The process group layer, Corosync's totempg: it addresses messages to groups, packs and
+//! fragments them into frames, and reassembles them. A *frame* is the content of one ordered
+//! message.
 
 mod address;
 mod assemble;
@@ -8,27 +10,26 @@ pub use address::Group;
 pub(crate) use assemble::Assembler;
 pub use assemble::Delivery;
 pub use pack::{Class, QueueLevel, SubmitError};
-pub(crate) use pack::{Lanes, Submission};
+pub(crate) use pack::{SendQueues, Submission};
 
-/// What stands before the lengths of the packed messages: version, type,
-/// fragment marks and count.
-const FRAME_LEN: usize = 8;
+/// The length of a frame's header: version, type, two fragment numbers and the count of pieces.
+const FRAME_HEADER_LEN: usize = 8;
 
-/// The longest message that is put together from fragments; a sender whose
-/// message grows beyond this is not believed.
-const ASSEMBLY_MAX: usize = 16 << 20;
+/// The longest message that is reassembled from fragments. A longer one is discarded.
+const MAX_ASSEMBLY_LEN: usize = 16 << 20;
 
-/// What remains of a network MTU for ordered messages with their headers: the
-/// reference takes off the IP and UDP headers and room for two of its own, so
-/// that a message still fits when recovery wraps it in another.
-pub(crate) fn frame_room(netmtu: usize, ipv6: bool) -> usize {
+/// The length of the longest frame for a network MTU. Like upstream, this subtracts the IP and UDP
+/// headers and two ordered-message headers, so that a message still fits when recovery encapsulates
+/// it.
+pub(crate) fn frame_capacity(netmtu: usize, ipv6: bool) -> usize {
     let network = if ipv6 { 48 } else { 28 };
-    netmtu.saturating_sub(network + 2 * crate::message::MCAST_LEN).max(FRAME_LEN + 256)
+    netmtu.saturating_sub(network + 2 * crate::message::MCAST_LEN).max(FRAME_HEADER_LEN + 256)
 }
 
-/// What cfg's status calls a link's mtu: bytes that a network MTU leaves beside
-/// room for two of the ring's headers. Those of IP and UDP are not taken off, as
-/// the reference does not know the address family yet when it computes it.
+/// The MTU that cfg reports in a link's status: the network MTU less two ordered-message headers.
+/// The IP and UDP headers are not subtracted, because upstream computes the value before it knows
+/// the address family.
+#[deprecated = "later:shown_mtu=reported_mtu"]
 pub fn shown_mtu(netmtu: u32) -> u32 {
     let headers = u32::try_from(2 * crate::message::MCAST_LEN).unwrap_or(u32::MAX);
     netmtu.saturating_sub(headers)

@@ -1,26 +1,28 @@
-//! From messages to frames: small ones share a frame, large ones are cut.
+//! Queues outgoing messages and packs them into frames. Small messages share a frame, and large
+//! ones are fragmented.
 //!
-//! Frames are made when the token is here and not before: what waits is whole,
-//! so nothing that was cut for one ring is left over for the next but the rest
-//! of one message per lane.
+//! Frames are built only while this node has the token. Queued messages therefore stay whole, and
+//! at most one message in each queue is partly sent when the membership changes.
 
 use std::collections::VecDeque;
 use std::fmt;
 
 use bytes::Bytes;
 
-use super::{FRAME_LEN, Group};
+use super::{FRAME_HEADER_LEN, Group};
 
-/// What a message waits for.
+/// Whether a message may be sent during the synchronization after a membership change [TOTEM-9].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[deprecated = "later:Class=MessageClass"]
 pub enum Class {
-    /// The end of synchronization, after a membership change.
+    /// It waits until the synchronization is complete.
     Ordinary,
-    /// Nothing: it is part of the synchronization.
+    /// It is part of the synchronization, and does not wait.
     Sync,
 }
 
-/// How full the queue of outgoing messages is, with the reference's thresholds.
+/// How full the queue of outgoing messages is, with upstream's thresholds. In the gaps between the
+/// ranges, the level stays as it was.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum QueueLevel {
     /// Below 30 %.
@@ -29,18 +31,16 @@ pub enum QueueLevel {
     Good,
     /// Between 60 and 70 %.
     High,
-    /// 75 % and more: no more requests of clients.
+    /// 75 % or more. Client requests must be refused.
     Critical,
 }
 
-/// Why a message was not taken.
+/// Why a message was not queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SubmitError {
-    /// The queue is full; [`QueueLevel`] tells when it is worth another try.
+    /// The caller may retry when the [`QueueLevel`] has dropped.
     Full,
-    /// Longer than the configured maximum.
     TooLong,
-    /// This node has left.
     Stopped,
 }
 
@@ -56,7 +56,7 @@ impl fmt::Display for SubmitError {
 
 impl std::error::Error for SubmitError {}
 
-/// What the services want sent.
+/// A message that a service has submitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Submission {
     pub(crate) group: Group,
@@ -65,11 +65,12 @@ pub(crate) struct Submission {
 }
 
 impl Submission {
+    /// The length including the group address.
     fn len(&self) -> usize {
         self.group.prefix().len() + self.bytes.len()
     }
 
-    /// Appends `len` bytes of the addressed message from offset `at`.
+    /// Appends `len` bytes from offset `at`, where offsets include the group address.
     fn copy(&self, at: usize, len: usize, to: &mut Vec<u8>) {
         let prefix = self.group.prefix();
         let end = at + len;
@@ -79,63 +80,68 @@ impl Submission {
     }
 }
 
-/// The two queues of outgoing messages.
+/// The queues of outgoing ordinary and synchronization messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Lanes {
-    ordinary: Lane,
-    sync: Lane,
-    /// Whether only the synchronization may send.
-    syncing: bool,
-    frame_room: usize,
-    /// The room that `netmtu` allows.
-    frame_room_max: usize,
-    queue_max: usize,
-    message_max: usize,
+pub(crate) struct SendQueues {
+    ordinary: SendQueue,
+    sync: SendQueue,
+    /// Whether frames are taken from `sync` instead of `ordinary`.
+    is_syncing: bool,
+    frame_capacity: usize,
+    /// The frame length that `netmtu` allows.
+    max_frame_capacity: usize,
+    max_queue_bytes: usize,
+    max_message_len: usize,
     level: QueueLevel,
 }
 
-impl Lanes {
-    pub(crate) fn new(frame_room: usize, queue_max: usize, message_max: usize) -> Self {
+impl SendQueues {
+    pub(crate) fn new(
+        frame_capacity: usize,
+        max_queue_bytes: usize,
+        max_message_len: usize,
+    ) -> Self {
         let level = QueueLevel::Low;
-        let (ordinary, sync) = (Lane::default(), Lane::default());
-        let frame_room_max = frame_room;
+        let (ordinary, sync) = (SendQueue::default(), SendQueue::default());
+        let max_frame_capacity = frame_capacity;
         Self {
             ordinary,
             sync,
-            syncing: true,
-            frame_room,
-            frame_room_max,
-            queue_max,
-            message_max,
+            is_syncing: true,
+            frame_capacity,
+            max_frame_capacity,
+            max_queue_bytes,
+            max_message_len,
             level,
         }
     }
 
-    /// Cuts the following frames no longer than this.
+    /// Limits the length of the following frames.
     pub(crate) fn limit_frames(&mut self, room: usize) {
-        self.frame_room = room.max(FRAME_LEN + 256).min(self.frame_room_max);
+        self.frame_capacity = room.max(FRAME_HEADER_LEN + 256).min(self.max_frame_capacity);
     }
 
-    /// Takes a message, or says why not.
     pub(crate) fn submit(&mut self, class: Class, message: Submission) -> Result<(), SubmitError> {
-        if message.bytes.len() > self.message_max.min(super::ASSEMBLY_MAX - 64) {
+        // Receivers count the group address against their limit, so leave room for it.
+        if message.bytes.len() > self.max_message_len.min(super::MAX_ASSEMBLY_LEN - 64) {
             return Err(SubmitError::TooLong);
         }
-        let lane = match class {
-            Class::Sync if self.syncing => &mut self.sync,
+        let queue = match class {
+            Class::Sync if self.is_syncing => &mut self.sync,
             Class::Sync | Class::Ordinary => &mut self.ordinary,
         };
-        if lane.waiting > 0 && lane.waiting + message.len() > self.queue_max {
+        // An empty queue accepts any message, even one that is longer than the queue's limit.
+        if queue.queued_bytes > 0 && queue.queued_bytes + message.len() > self.max_queue_bytes {
             return Err(SubmitError::Full);
         }
-        lane.waiting += message.len();
-        lane.queue.push_back(message);
+        queue.queued_bytes += message.len();
+        queue.messages.push_back(message);
         Ok(())
     }
 
-    /// The level, if it is another one than at the last call.
+    /// The level of the ordinary queue, if it has changed since the last call.
     pub(crate) fn level_change(&mut self) -> Option<QueueLevel> {
-        let used = self.ordinary.waiting * 100 / self.queue_max.max(1);
+        let used = self.ordinary.queued_bytes * 100 / self.max_queue_bytes.max(1);
         let level = match used {
             75.. => QueueLevel::Critical,
             61..70 => QueueLevel::High,
@@ -146,75 +152,79 @@ impl Lanes {
         (std::mem::replace(&mut self.level, level) != level).then_some(level)
     }
 
-    /// How many frames wait, roughly: what the token is told.
+    /// The approximate number of frames that could be sent now, for the token's `backlog`.
     pub(crate) fn backlog(&self) -> u32 {
-        let waiting = self.current().waiting;
-        u32::try_from(waiting.div_ceil(self.frame_room)).unwrap_or(u32::MAX)
+        let queued_bytes = self.current().queued_bytes;
+        u32::try_from(queued_bytes.div_ceil(self.frame_capacity)).unwrap_or(u32::MAX)
     }
 
-    /// Cuts the next frame, if anything waits that may go now.
+    /// Builds the next frame, or returns `None` if no queued message may be sent now.
     pub(crate) fn next_frame(&mut self) -> Option<Frame> {
-        let room = self.frame_room;
-        let lane = if self.syncing { &mut self.sync } else { &mut self.ordinary };
-        lane.next_frame(room)
+        let room = self.frame_capacity;
+        let queue = if self.is_syncing { &mut self.sync } else { &mut self.ordinary };
+        queue.next_frame(room)
     }
 
-    /// A new membership: only its synchronization may send. The rest of a
-    /// message that has begun in an older ring gets no company, since members
-    /// that came later throw its frame away whole [TOTEM-8].
+    /// Holds back ordinary messages until [`Self::sync_done`].
+    ///
+    /// [TOTEM-8] No other message may share a frame with the end of one that began in an older
+    /// ring, because members that joined since then discard that whole frame.
     pub(crate) fn membership_changed(&mut self) {
-        self.syncing = true;
-        for lane in [&mut self.ordinary, &mut self.sync] {
-            lane.alone = lane.continuation != 0;
+        self.is_syncing = true;
+        for queue in [&mut self.ordinary, &mut self.sync] {
+            queue.must_end_alone = queue.continuation != 0;
         }
     }
 
-    /// The synchronization is over.
+    /// Resumes sending ordinary messages.
     pub(crate) fn sync_done(&mut self) {
-        self.syncing = false;
-        // What the synchronization has not sent by now nobody waits for, but it
-        // is not lost either. A message cut in the middle is: its lane is gone.
+        self.is_syncing = false;
+        // Unsent synchronization messages move to the ordinary queue. A partly sent one is dropped,
+        // because the receivers no longer use the assembly that has its beginning.
         let mut rest = std::mem::take(&mut self.sync);
-        if rest.sent > 0 {
-            rest.queue.pop_front();
+        if rest.sent_bytes > 0 {
+            rest.messages.pop_front();
         }
-        for message in rest.queue {
-            self.ordinary.waiting += message.len();
-            self.ordinary.queue.push_back(message);
+        for message in rest.messages {
+            self.ordinary.queued_bytes += message.len();
+            self.ordinary.messages.push_back(message);
         }
     }
 
-    fn current(&self) -> &Lane {
-        if self.syncing { &self.sync } else { &self.ordinary }
+    fn current(&self) -> &SendQueue {
+        if self.is_syncing { &self.sync } else { &self.ordinary }
     }
 }
 
-/// A cut of a lane: the head of a frame and what to copy behind it.
+/// The content of one ordered message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Frame {
+    /// Whether any message in it requires safe delivery.
     pub(crate) safe: bool,
     pub(crate) body: Vec<u8>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Lane {
-    queue: VecDeque<Submission>,
-    /// Bytes that have not been sent.
-    waiting: usize,
+struct SendQueue {
+    messages: VecDeque<Submission>,
+    /// The number of bytes that have not been sent.
+    queued_bytes: usize,
     /// How much of the first message has been sent.
-    sent: usize,
-    /// The mark of the last fragment, 0 when the first message has not begun.
+    sent_bytes: usize,
+    /// The fragment number in the previous frame, or 0 if the first message has not begun.
     continuation: u8,
-    /// Whether the end of the message in progress has its frame for itself.
-    alone: bool,
+    /// Whether the last fragment of the message in progress needs a frame of its own.
+    must_end_alone: bool,
 }
 
-impl Lane {
+impl SendQueue {
     fn next_frame(&mut self, room: usize) -> Option<Frame> {
-        let lens = self.cut(room - FRAME_LEN);
+        let lens = self.piece_lengths(room - FRAME_HEADER_LEN);
         let last = lens.len().checked_sub(1)?;
-        let end = if last == 0 { self.sent } else { 0 } + usize::from(lens[last]);
-        let fragmented = if end < self.queue[last].len() { self.next_mark(last) } else { 0 };
+        // The offset within its message at which the last piece ends.
+        let end = if last == 0 { self.sent_bytes } else { 0 } + usize::from(lens[last]);
+        let fragmented =
+            if end < self.messages[last].len() { self.next_fragment_number(last) } else { 0 };
         let mut body = Vec::with_capacity(room);
         body.extend_from_slice(&[0, 0, 0, 0, fragmented, self.continuation]);
         let count = u16::try_from(lens.len()).expect("a frame has room for fewer");
@@ -223,56 +233,56 @@ impl Lane {
             body.extend_from_slice(&len.to_le_bytes());
         }
         let safe = self.copy_out(&lens, &mut body);
-        self.sent = if fragmented == 0 { 0 } else { end };
+        self.sent_bytes = if fragmented == 0 { 0 } else { end };
         self.continuation = fragmented;
-        self.alone &= fragmented != 0;
+        self.must_end_alone &= fragmented != 0;
         Some(Frame { safe, body })
     }
 
-    /// The lengths of the pieces that fill `room`.
-    fn cut(&self, mut room: usize) -> Vec<u16> {
-        // A fragment shorter than this is not worth the copy that assembling
-        // it costs every receiver.
-        const SHORTEST: usize = 64;
+    /// The lengths of the pieces that fill `room`. Each piece also needs two bytes for its length.
+    fn piece_lengths(&self, mut room: usize) -> Vec<u16> {
+        // A first fragment that is shorter than this is not worth the copy that reassembly costs
+        // every receiver.
+        const MIN_FRAGMENT_LEN: usize = 64;
         let mut lens = Vec::new();
-        for (index, message) in self.queue.iter().enumerate() {
-            let rest = message.len() - if index == 0 { self.sent } else { 0 };
+        for (index, message) in self.messages.iter().enumerate() {
+            let rest = message.len() - if index == 0 { self.sent_bytes } else { 0 };
             let piece = rest.min(room.saturating_sub(2)).min(usize::from(u16::MAX));
-            if piece < rest && index > 0 && piece < SHORTEST {
+            if piece < rest && index > 0 && piece < MIN_FRAGMENT_LEN {
                 break;
             }
             lens.push(u16::try_from(piece).expect("bounded above"));
             room -= piece + 2;
-            if piece < rest || (index == 0 && self.alone) {
+            if piece < rest || (index == 0 && self.must_end_alone) {
                 break;
             }
         }
         lens
     }
 
-    /// Counts fragments from 1 for each message; 1 is never used again in it,
-    /// since receivers take it for a beginning.
-    fn next_mark(&self, last: usize) -> u8 {
+    /// Fragments are numbered from 1 in each message. The number wraps from 255 to 2, because
+    /// receivers take 1 as the beginning of a message.
+    fn next_fragment_number(&self, last: usize) -> u8 {
         if last > 0 || self.continuation == 0 {
             return 1;
         }
         self.continuation.checked_add(1).unwrap_or(2)
     }
 
-    /// Copies the pieces, takes complete messages off the queue, and says
-    /// whether one of them is to be safe.
+    /// Copies the pieces into `body`, and removes the messages that they complete. Returns whether
+    /// any piece belongs to a safe message.
     fn copy_out(&mut self, lens: &[u16], body: &mut Vec<u8>) -> bool {
         let mut safe = false;
-        let mut at = self.sent;
+        let mut at = self.sent_bytes;
         for len in lens {
             let len = usize::from(*len);
-            let message = &self.queue[0];
+            let message = &self.messages[0];
             message.copy(at, len, body);
             safe |= message.safe;
             if at + len == message.len() {
-                self.queue.pop_front();
+                self.messages.pop_front();
             }
-            self.waiting -= len;
+            self.queued_bytes -= len;
             at = 0;
         }
         safe
@@ -287,15 +297,15 @@ mod tests {
         Submission { group: Group::Services, safe: false, bytes: vec![7; len].into() }
     }
 
-    fn lanes() -> Lanes {
-        let mut lanes = Lanes::new(200, 10_000, 5_000);
-        lanes.sync_done();
-        lanes
+    fn send_queues() -> SendQueues {
+        let mut send_queues = SendQueues::new(200, 10_000, 5_000);
+        send_queues.sync_done();
+        send_queues
     }
 
-    /// (fragmented, continuation, lengths) of the next frame.
-    fn next(lanes: &mut Lanes) -> Option<(u8, u8, Vec<u16>)> {
-        let body = lanes.next_frame()?.body;
+    /// The `fragmented` and `continuation` fields of the next frame, and the lengths of its pieces.
+    fn next(send_queues: &mut SendQueues) -> Option<(u8, u8, Vec<u16>)> {
+        let body = send_queues.next_frame()?.body;
         assert!(body.len() <= 200);
         let count = usize::from(u16::from_le_bytes([body[6], body[7]]));
         let lens = body[8..8 + 2 * count].chunks(2).map(|b| u16::from_le_bytes([b[0], b[1]]));
@@ -304,21 +314,21 @@ mod tests {
 
     #[test]
     fn small_messages_share_a_frame_and_large_ones_are_cut() {
-        let mut lanes = lanes();
+        let mut send_queues = send_queues();
         for len in [5, 5, 300, 5] {
-            lanes.submit(Class::Ordinary, message(len)).unwrap();
+            send_queues.submit(Class::Ordinary, message(len)).unwrap();
         }
-        assert_eq!(next(&mut lanes), Some((1, 0, vec![10, 10, 166])));
-        assert_eq!(next(&mut lanes), Some((0, 1, vec![139, 10])));
-        assert_eq!(next(&mut lanes), None);
+        assert_eq!(next(&mut send_queues), Some((1, 0, vec![10, 10, 166])));
+        assert_eq!(next(&mut send_queues), Some((0, 1, vec![139, 10])));
+        assert_eq!(next(&mut send_queues), None);
     }
 
     #[test]
     fn marks_count_on_and_skip_one() {
-        let mut lanes = lanes();
-        lanes.frame_room = 12;
-        lanes.submit(Class::Ordinary, message(600)).unwrap();
-        let marks: Vec<u8> = std::iter::from_fn(|| next(&mut lanes)).map(|f| f.0).collect();
+        let mut send_queues = send_queues();
+        send_queues.frame_capacity = 12;
+        send_queues.submit(Class::Ordinary, message(600)).unwrap();
+        let marks: Vec<u8> = std::iter::from_fn(|| next(&mut send_queues)).map(|f| f.0).collect();
         assert_eq!(marks[..3], [1, 2, 3]);
         assert_eq!(marks[253..257], [254, 255, 2, 3]);
         assert_eq!(marks.last(), Some(&0));
@@ -326,30 +336,30 @@ mod tests {
 
     #[test]
     fn the_rest_of_a_message_of_an_older_ring_travels_alone() {
-        let mut lanes = lanes();
-        lanes.submit(Class::Ordinary, message(300)).unwrap();
-        lanes.submit(Class::Ordinary, message(5)).unwrap();
-        assert_eq!(next(&mut lanes), Some((1, 0, vec![190])));
-        lanes.membership_changed();
-        assert_eq!(next(&mut lanes), None, "synchronizing");
-        lanes.submit(Class::Sync, message(1)).unwrap();
-        assert_eq!(next(&mut lanes), Some((0, 0, vec![6])));
-        lanes.sync_done();
-        assert_eq!(next(&mut lanes), Some((0, 1, vec![115])));
-        assert_eq!(next(&mut lanes), Some((0, 0, vec![10])));
+        let mut send_queues = send_queues();
+        send_queues.submit(Class::Ordinary, message(300)).unwrap();
+        send_queues.submit(Class::Ordinary, message(5)).unwrap();
+        assert_eq!(next(&mut send_queues), Some((1, 0, vec![190])));
+        send_queues.membership_changed();
+        assert_eq!(next(&mut send_queues), None, "synchronizing");
+        send_queues.submit(Class::Sync, message(1)).unwrap();
+        assert_eq!(next(&mut send_queues), Some((0, 0, vec![6])));
+        send_queues.sync_done();
+        assert_eq!(next(&mut send_queues), Some((0, 1, vec![115])));
+        assert_eq!(next(&mut send_queues), Some((0, 0, vec![10])));
     }
 
     #[test]
     fn the_queue_is_bounded_and_tells_its_level() {
-        let mut lanes = lanes();
-        assert_eq!(lanes.submit(Class::Ordinary, message(5_001)), Err(SubmitError::TooLong));
-        assert_eq!(lanes.level_change(), None);
-        lanes.submit(Class::Ordinary, message(5_000)).unwrap();
-        lanes.submit(Class::Ordinary, message(4_000)).unwrap();
-        assert_eq!(lanes.level_change(), Some(QueueLevel::Critical));
-        assert_eq!(lanes.submit(Class::Ordinary, message(4_000)), Err(SubmitError::Full));
-        while next(&mut lanes).is_some() {}
-        assert_eq!(lanes.level_change(), Some(QueueLevel::Low));
-        assert_eq!(lanes.backlog(), 0);
+        let mut send_queues = send_queues();
+        assert_eq!(send_queues.submit(Class::Ordinary, message(5_001)), Err(SubmitError::TooLong));
+        assert_eq!(send_queues.level_change(), None);
+        send_queues.submit(Class::Ordinary, message(5_000)).unwrap();
+        send_queues.submit(Class::Ordinary, message(4_000)).unwrap();
+        assert_eq!(send_queues.level_change(), Some(QueueLevel::Critical));
+        assert_eq!(send_queues.submit(Class::Ordinary, message(4_000)), Err(SubmitError::Full));
+        while next(&mut send_queues).is_some() {}
+        assert_eq!(send_queues.level_change(), Some(QueueLevel::Low));
+        assert_eq!(send_queues.backlog(), 0);
     }
 }

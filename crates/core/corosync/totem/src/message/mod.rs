@@ -1,10 +1,9 @@
-//! The datagrams of the ring, byte for byte as Corosync 3 has them
-//! (`docs/spec/totem.md`, "On the wire").
+//! The messages of the ring, in the wire format of Corosync 3 (`docs/spec/totem.md`, "Wire
+//! format").
 //!
-//! Every message starts with a 13-byte header. The magic says in which byte
-//! order its sender writes; both are read, little-endian is written. A message
-//! has exactly the length that its counts say: what is shorter or longer is
-//! refused, as no sender makes it.
+//! Every message starts with a 13-byte header, whose magic number shows the sender's byte order.
+//! Both orders are read, and little-endian is written. A message must have exactly the length that
+//! its counts imply.
 
 mod token;
 
@@ -14,20 +13,19 @@ use sansio::wire::{Malformed, Reader, Writer};
 
 pub(crate) use token::{CommitEntry, CommitToken, OrfToken, RetransmitItem};
 
-/// First two bytes of each message, in the sender's byte order.
+/// The first two bytes of each message, in the sender's byte order.
 const MAGIC: u16 = 0xC070;
-/// Version of the protocol.
 const VERSION: u8 = 3;
-/// Length of the header that all messages share.
+/// The length of the header that all messages share.
 const HEADER_LEN: usize = 13;
-/// Length of what stands before the content of an ordered message.
+/// The length of all headers before the content of an ordered message.
 pub(crate) const MCAST_LEN: usize = 45;
-/// More nodes than this are no cluster; bounds every list on the wire.
+/// The most nodes that a cluster can have. It bounds every node list on the wire.
 pub(crate) const MAX_NODES: usize = 384;
-/// More requests than this no sender puts in a token.
+/// The most retransmission requests that a token can carry.
 pub(crate) const MAX_RETRANSMITS: usize = 30;
-/// Sequences beyond this are nobody's: at four for each membership they would
-/// take longer than any machine lives, and adding to them must not overflow.
+/// The highest valid ring sequence. No cluster can reach it in steps of four, and it leaves room
+/// for additions without overflow.
 pub(crate) const MAX_RING_SEQ: u64 = 1 << 60;
 
 const ORF_TOKEN: u8 = 0;
@@ -40,7 +38,6 @@ const HOLD_CANCEL: u8 = 5;
 const ENCAPSULATED: u8 = 1;
 const PLAIN: u8 = 2;
 
-/// One message of the ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Message {
     Token(OrfToken),
@@ -51,54 +48,54 @@ pub(crate) enum Message {
     HoldCancel(HoldCancel),
 }
 
-/// A message that is ordered by the ring.
+/// An ordered message, which Corosync calls an mcast message on every transport.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Mcast {
-    /// Who delivers it to itself and others: the node of the header.
+    /// The node in the common header. Deliveries are attributed to it.
     pub(crate) sender: Node,
-    /// Who put it on the ring; the same, but a field of its own on the wire.
+    /// The originator (upstream's `system_from`). It equals `sender` in any genuine message.
     pub(crate) from: Node,
     pub(crate) seq: u32,
     pub(crate) ring: RingId,
-    /// Whether it waits until all members have it.
+    /// Whether delivery waits until all members have received it.
     pub(crate) safe: bool,
-    /// Whether the content is a whole message of an older ring.
+    /// Whether the content is a whole message of an old ring, which recovery has encapsulated.
     pub(crate) encapsulated: bool,
-    /// Whether the sender's byte order is the other one; its content is, too.
+    /// Whether the sender uses the other byte order. The content is then in that order too.
     pub(crate) swapped: bool,
-    /// All of it, header included: what is sent again when somebody lacks it.
+    /// The whole datagram, for retransmission.
     pub(crate) raw: Bytes,
 }
 
-/// Tells other rings that this one exists.
+/// Announces an idle ring to other rings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct MergeDetect {
     pub(crate) from: Node,
     pub(crate) ring: RingId,
 }
 
-/// A node's view of who should be in the next ring and who not.
+/// A node's proposal for the members of the next ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Join {
     pub(crate) from: Node,
-    /// Whether the sender says good-bye: its header names no node.
+    /// Whether this is a leave message, which has node 0 in its header.
     pub(crate) leaving: bool,
+    /// The sequence of the ring to which the sender last committed.
     pub(crate) ring_seq: u64,
     pub(crate) proc_list: Vec<Node>,
-    /// In a good-bye its last entry is who leaves.
+    /// In a leave message, the last entry is the node that leaves.
     pub(crate) failed_list: Vec<Node>,
 }
 
-/// Asks for the token to go round at once.
+/// Asks the representative to release the token, because the sender has something to send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct HoldCancel {
     pub(crate) ring: RingId,
 }
 
 impl Message {
-    /// Reads a datagram.
     pub(crate) fn decode(bytes: &Bytes) -> Result<Self, Malformed> {
-        let mut r = Source::new(bytes)?;
+        let mut r = MessageReader::new(bytes)?;
         let message = match r.kind {
             ORF_TOKEN => Self::Token(OrfToken::decode(&mut r)?),
             MCAST => return Ok(Self::Mcast(Mcast::decode_from(r, bytes)?)),
@@ -116,16 +113,16 @@ impl Message {
 }
 
 impl Mcast {
-    /// Reads an ordered message, for those that are carried inside others.
+    /// Decodes an encapsulated ordered message.
     pub(crate) fn decode(bytes: &Bytes) -> Result<Self, Malformed> {
-        let r = Source::new(bytes)?;
+        let r = MessageReader::new(bytes)?;
         if r.kind != MCAST {
             return Err(r.reader.refuse("an ordered message"));
         }
         Self::decode_from(r, bytes)
     }
 
-    fn decode_from(mut r: Source<'_>, bytes: &Bytes) -> Result<Self, Malformed> {
+    fn decode_from(mut r: MessageReader<'_>, bytes: &Bytes) -> Result<Self, Malformed> {
         let from = r.node("sender")?;
         let seq = r.u32("sequence")?;
         r.u32("number of this node's message")?;
@@ -148,52 +145,56 @@ impl Mcast {
         })
     }
 
-    /// What stands behind the header.
+    /// The frame, or the encapsulated message.
     pub(crate) fn content(&self) -> Bytes {
         self.raw.slice(MCAST_LEN..)
     }
 
-    /// A message of this node with the content that `fill` appends.
-    pub(crate) fn compose(place: &Place, capacity: usize, fill: impl FnOnce(&mut Vec<u8>)) -> Self {
+    /// Encodes a message of this node. `fill` appends the content, which has `capacity` bytes.
+    pub(crate) fn compose(
+        fields: &McastHeader,
+        capacity: usize,
+        fill: impl FnOnce(&mut Vec<u8>),
+    ) -> Self {
         let mut raw = Vec::with_capacity(MCAST_LEN + capacity);
-        let kind = if place.encapsulated { ENCAPSULATED } else { PLAIN };
-        raw.extend_from_slice(&header(MCAST, kind, place.node.0, 0));
-        raw.extend_from_slice(&place.node.0.to_le_bytes());
-        raw.extend_from_slice(&place.seq.to_le_bytes());
-        raw.extend_from_slice(&place.number.to_le_bytes());
-        raw.extend_from_slice(&place.ring.rep.0.to_le_bytes());
-        raw.extend_from_slice(&place.ring.seq.to_le_bytes());
+        let kind = if fields.encapsulated { ENCAPSULATED } else { PLAIN };
+        raw.extend_from_slice(&header(MCAST, kind, fields.node.0, 0));
+        raw.extend_from_slice(&fields.node.0.to_le_bytes());
+        raw.extend_from_slice(&fields.seq.to_le_bytes());
+        raw.extend_from_slice(&fields.number.to_le_bytes());
+        raw.extend_from_slice(&fields.ring.rep.0.to_le_bytes());
+        raw.extend_from_slice(&fields.ring.seq.to_le_bytes());
         raw.extend_from_slice(&0_u32.to_le_bytes());
-        raw.extend_from_slice(&u32::from(place.safe).to_le_bytes());
+        raw.extend_from_slice(&u32::from(fields.safe).to_le_bytes());
         fill(&mut raw);
         Self {
-            sender: place.node,
-            from: place.node,
-            seq: place.seq,
-            ring: place.ring,
-            safe: place.safe,
-            encapsulated: place.encapsulated,
+            sender: fields.node,
+            from: fields.node,
+            seq: fields.seq,
+            ring: fields.ring,
+            safe: fields.safe,
+            encapsulated: fields.encapsulated,
             swapped: false,
             raw: raw.into(),
         }
     }
 }
 
-/// What is ordered must be whole: who took a datagram that was cut short for a
-/// message would lack what all others deliver, and never ask for it [TOTEM-2].
-fn check_content(message: &[u8], header: &Source<'_>) -> Result<(), Malformed> {
+/// [TOTEM-2] Checks that an ordered message is complete. A node that accepted a truncated datagram
+/// would never request a retransmission, and would miss messages that all other members deliver.
+fn check_content(message: &[u8], header: &MessageReader<'_>) -> Result<(), Malformed> {
     let content = message.get(MCAST_LEN..).unwrap_or_default();
     if header.encapsulated != ENCAPSULATED {
         return check_frame(content, header.swapped);
     }
-    let inner = Source::new(content)?;
+    let inner = MessageReader::new(content)?;
     if inner.kind != MCAST || inner.encapsulated == ENCAPSULATED {
         return Err(Malformed { at: MCAST_LEN, wanted: "an encapsulated ordered message" });
     }
     check_frame(content.get(MCAST_LEN..).unwrap_or_default(), inner.swapped)
 }
 
-/// Whether a frame is as long as the lengths of its messages say.
+/// Checks that the lengths of a frame's pieces add up to the rest of the frame.
 fn check_frame(frame: &[u8], swapped: bool) -> Result<(), Malformed> {
     let mut r = Reader::new(frame);
     r.take(6, "a frame header")?;
@@ -210,13 +211,13 @@ fn check_frame(frame: &[u8], swapped: bool) -> Result<(), Malformed> {
     }
 }
 
-/// Where a message of this node stands.
+/// The header fields of an ordered message that this node originates.
 #[derive(Clone, Debug)]
-pub(crate) struct Place {
+pub(crate) struct McastHeader {
     pub(crate) node: Node,
     pub(crate) ring: RingId,
     pub(crate) seq: u32,
-    /// Counts this node's messages; nobody reads it.
+    /// This node's own count of its messages. Receivers ignore it.
     pub(crate) number: u32,
     pub(crate) safe: bool,
     pub(crate) encapsulated: bool,
@@ -224,7 +225,7 @@ pub(crate) struct Place {
 
 impl MergeDetect {
     pub(crate) fn encode(&self) -> Bytes {
-        let mut w = start(MERGE_DETECT, self.from.0, 0);
+        let mut w = message_writer(MERGE_DETECT, self.from.0, 0);
         w.u32(self.from.0);
         put_ring(&mut w, self.ring);
         w.finish().into()
@@ -233,14 +234,14 @@ impl MergeDetect {
 
 impl HoldCancel {
     pub(crate) fn encode(&self, from: Node) -> Bytes {
-        let mut w = start(HOLD_CANCEL, from.0, 0);
+        let mut w = message_writer(HOLD_CANCEL, from.0, 0);
         put_ring(&mut w, self.ring);
         w.finish().into()
     }
 }
 
 impl Join {
-    fn decode(r: &mut Source<'_>) -> Result<Self, Malformed> {
+    fn decode(r: &mut MessageReader<'_>) -> Result<Self, Malformed> {
         let leaving = r.sender == 0;
         let from = r.node("sender")?;
         let procs = r.count(MAX_NODES, "number of members")?;
@@ -252,7 +253,7 @@ impl Join {
     }
 
     pub(crate) fn encode(&self) -> Bytes {
-        let mut w = start(JOIN, if self.leaving { 0 } else { self.from.0 }, 0);
+        let mut w = message_writer(JOIN, if self.leaving { 0 } else { self.from.0 }, 0);
         w.u32(self.from.0);
         w.u32(length(&self.proc_list)).u32(length(&self.failed_list)).u64(self.ring_seq);
         for node in self.proc_list.iter().chain(&self.failed_list) {
@@ -262,17 +263,17 @@ impl Join {
     }
 }
 
-/// A reader that knows the sender's byte order.
-struct Source<'a> {
+/// Reads the fields after the common header, in the sender's byte order.
+struct MessageReader<'a> {
     reader: Reader<'a>,
     swapped: bool,
     kind: u8,
     encapsulated: u8,
-    /// Node of the header; 0 in a good-bye.
+    /// The node in the header, which is 0 in a leave message.
     sender: u32,
 }
 
-impl<'a> Source<'a> {
+impl<'a> MessageReader<'a> {
     fn new(bytes: &'a [u8]) -> Result<Self, Malformed> {
         let mut reader = Reader::new(bytes);
         let swapped = match reader.u16("magic")? {
@@ -291,22 +292,22 @@ impl<'a> Source<'a> {
         Ok(source)
     }
 
-    fn u32(&mut self, wanted: &'static str) -> Result<u32, Malformed> {
-        let value = self.reader.u32(wanted)?;
+    fn u32(&mut self, expected: &'static str) -> Result<u32, Malformed> {
+        let value = self.reader.u32(expected)?;
         Ok(if self.swapped { value.swap_bytes() } else { value })
     }
 
-    /// A node id; 0 is none.
-    fn node(&mut self, wanted: &'static str) -> Result<Node, Malformed> {
-        match self.u32(wanted)? {
-            0 => Err(self.reader.refuse(wanted)),
+    /// Reads a node ID, which must not be 0.
+    fn node(&mut self, expected: &'static str) -> Result<Node, Malformed> {
+        match self.u32(expected)? {
+            0 => Err(self.reader.refuse(expected)),
             id => Ok(Node(id)),
         }
     }
 
-    fn count(&mut self, max: usize, wanted: &'static str) -> Result<usize, Malformed> {
-        let count = self.u32(wanted)? as usize;
-        if count > max { Err(self.reader.refuse(wanted)) } else { Ok(count) }
+    fn count(&mut self, max: usize, expected: &'static str) -> Result<usize, Malformed> {
+        let count = self.u32(expected)? as usize;
+        if count > max { Err(self.reader.refuse(expected)) } else { Ok(count) }
     }
 
     fn ring_seq(&mut self) -> Result<u64, Malformed> {
@@ -331,7 +332,7 @@ fn header(kind: u8, encapsulated: u8, node: u32, target: u32) -> [u8; HEADER_LEN
     bytes
 }
 
-fn start(kind: u8, node: u32, target: u32) -> Writer {
+fn message_writer(kind: u8, node: u32, target: u32) -> Writer {
     let mut w = Writer::new();
     w.raw(&header(kind, 0, node, target));
     w

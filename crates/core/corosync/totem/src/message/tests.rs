@@ -4,15 +4,15 @@ fn ring(seq: u64) -> RingId {
     RingId { rep: Node(1), seq }
 }
 
-fn place() -> Place {
+fn mcast_header() -> McastHeader {
     let ring = ring(0x1122);
-    Place { node: Node(2), ring, seq: 7, number: 3, safe: true, encapsulated: false }
+    McastHeader { node: Node(2), ring, seq: 7, number: 3, safe: true, encapsulated: false }
 }
 
 /// A frame with one message.
 const FRAME: &[u8] = b"\0\0\0\0\0\0\x01\0\x05\0hello";
 
-/// One of each, as this crate writes them.
+/// One encoded message of each type.
 pub(crate) fn samples() -> Vec<Bytes> {
     let token = OrfToken {
         seq: 9,
@@ -45,7 +45,7 @@ pub(crate) fn samples() -> Vec<Bytes> {
     };
     vec![
         token.encode(Node(1), Node(2)),
-        Mcast::compose(&place(), FRAME.len(), |raw| raw.extend_from_slice(FRAME)).raw,
+        Mcast::compose(&mcast_header(), FRAME.len(), |raw| raw.extend_from_slice(FRAME)).raw,
         MergeDetect { from: Node(1), ring: ring(12) }.encode(),
         join.encode(),
         Join { leaving: true, ..join }.encode(),
@@ -54,8 +54,7 @@ pub(crate) fn samples() -> Vec<Bytes> {
     ]
 }
 
-/// The same message as a big-endian node would write it: each field's bytes
-/// reversed, by the widths of its layout.
+/// The same message as a big-endian node would write it, with the bytes of each field reversed.
 fn swap(bytes: &[u8]) -> Bytes {
     const HEADER: &[usize] = &[2, 1, 1, 1, 4, 4];
     let ring = [4, 8];
@@ -97,7 +96,7 @@ fn what_is_encoded_is_decoded() {
     assert_eq!(commit.encode(Node(1), Node(2)), samples()[5]);
 }
 
-/// The layouts, spelled out: lengths and the places of the fields [TOTEM-1].
+/// [TOTEM-1] The lengths of the messages and the offsets of their fields.
 #[test]
 fn layouts_are_those_of_the_reference() {
     let lengths: Vec<usize> = samples().iter().map(Bytes::len).collect();
@@ -113,18 +112,22 @@ fn layouts_are_those_of_the_reference() {
 #[test]
 fn the_other_byte_order_means_the_same() {
     for bytes in samples() {
-        let (ours, theirs) = (Message::decode(&bytes).unwrap(), Message::decode(&swap(&bytes)));
-        match (ours, theirs.unwrap()) {
-            (Message::Mcast(ours), Message::Mcast(theirs)) => {
-                assert!(theirs.swapped && !ours.swapped);
-                assert_eq!(Mcast { swapped: false, raw: ours.raw.clone(), ..theirs }, ours);
+        let (little_endian, big_endian) =
+            (Message::decode(&bytes).unwrap(), Message::decode(&swap(&bytes)));
+        match (little_endian, big_endian.unwrap()) {
+            (Message::Mcast(little_endian), Message::Mcast(big_endian)) => {
+                assert!(big_endian.swapped && !little_endian.swapped);
+                assert_eq!(
+                    Mcast { swapped: false, raw: little_endian.raw.clone(), ..big_endian },
+                    little_endian
+                );
             }
-            (ours, theirs) => assert_eq!(ours, theirs),
+            (little_endian, big_endian) => assert_eq!(little_endian, big_endian),
         }
     }
 }
 
-/// [TOTEM-2] Nothing but the exact length is taken.
+/// [TOTEM-2] Only the exact length is accepted.
 #[test]
 fn shorter_and_longer_messages_are_refused() {
     for bytes in samples() {
@@ -137,17 +140,17 @@ fn shorter_and_longer_messages_are_refused() {
     }
 }
 
-/// [TOTEM-2] What an ordered message carries of an older ring is whole, too.
+/// [TOTEM-2] An encapsulated message must be complete too.
 #[test]
 fn a_message_inside_a_message_is_whole() {
     let inner = &samples()[1];
-    let place = Place { encapsulated: true, ..place() };
-    let outer = Mcast::compose(&place, inner.len(), |raw| raw.extend_from_slice(inner)).raw;
+    let mcast_header = McastHeader { encapsulated: true, ..mcast_header() };
+    let outer = Mcast::compose(&mcast_header, inner.len(), |raw| raw.extend_from_slice(inner)).raw;
     assert!(Message::decode(&outer).is_ok());
     for len in 0..outer.len() {
         assert!(Message::decode(&outer.slice(..len)).is_err(), "cut to {len}");
     }
-    let again = Mcast::compose(&place, outer.len(), |raw| raw.extend_from_slice(&outer)).raw;
+    let again = Mcast::compose(&mcast_header, outer.len(), |raw| raw.extend_from_slice(&outer)).raw;
     assert!(Message::decode(&again).is_err(), "once is enough");
 }
 
@@ -156,8 +159,10 @@ fn counts_that_wrap_are_refused() {
     let offsets = [(0, 53), (3, 17), (3, 21), (5, 33), (5, 37)];
     for (sample, at) in offsets {
         for count in [u32::MAX, 1 << 31, 0x4000_0000, 0x1000_0001, 385] {
-            let (ours, theirs) = (samples()[sample].clone(), swap(&samples()[sample]));
-            for (bytes, count) in [(ours, count.to_le_bytes()), (theirs, count.to_be_bytes())] {
+            let (little_endian, big_endian) = (samples()[sample].clone(), swap(&samples()[sample]));
+            for (bytes, count) in
+                [(little_endian, count.to_le_bytes()), (big_endian, count.to_be_bytes())]
+            {
                 let mut bytes = bytes.to_vec();
                 bytes[at..at + 4].copy_from_slice(&count);
                 let read = Message::decode(&bytes.into());

@@ -1,34 +1,38 @@
-//! The two tokens: of the standing ring, and of the one that is being formed.
+//! The regular token, which circulates in a ring, and the commit token, which forms one.
 
 use bytes::Bytes;
 use sansio::cluster::{Node, RingId};
 use sansio::wire::Malformed;
 
-use super::{COMMIT_TOKEN, MAX_NODES, MAX_RETRANSMITS, ORF_TOKEN, Source, length, put_ring, start};
+use super::{
+    COMMIT_TOKEN, MAX_NODES, MAX_RETRANSMITS, MessageReader, ORF_TOKEN, length, message_writer,
+    put_ring,
+};
 
-/// Goes round the ring; who has it may send.
+/// The regular token, which grants the right to send. Upstream calls it the ORF token, for
+/// ordering, reliability and flow control.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OrfToken {
-    /// The highest sequence given to a message.
+    /// The highest sequence number that has been assigned to a message.
     pub(crate) seq: u32,
-    /// Counts the token's steps, so that a repeated one is known.
+    /// Incremented by each member, so that a retransmitted token is recognized.
     pub(crate) token_seq: u32,
-    /// All received up to: every member has what is at or below.
+    /// "All received up to". Each member lowers it to its own aru.
     pub(crate) aru: u32,
-    /// Who lowered the aru last; 0 when nobody lacks anything.
+    /// The member that set the aru and lacks a message, or 0 if there is none.
     pub(crate) aru_addr: u32,
     pub(crate) ring: RingId,
-    /// Messages that wait on all members together.
+    /// The number of messages that are waiting to be sent, summed over all members.
     pub(crate) backlog: u32,
-    /// Messages sent in the last rotation.
+    /// The flow control count: the number of messages sent in the last rotation.
     pub(crate) fcc: u32,
-    /// In recovery: whether somebody has still messages of the old ring to send.
+    /// In recovery, whether a member still has messages of its old ring to send.
     pub(crate) retrans_flg: bool,
-    /// Who has these, please send them again.
+    /// The retransmission requests. Any member that has such a message answers it.
     pub(crate) retransmits: Vec<RetransmitItem>,
 }
 
-/// A message that somebody lacks.
+/// A retransmission request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RetransmitItem {
     pub(crate) ring: RingId,
@@ -36,7 +40,7 @@ pub(crate) struct RetransmitItem {
 }
 
 impl OrfToken {
-    pub(super) fn decode(r: &mut Source<'_>) -> Result<Self, Malformed> {
+    pub(super) fn decode(r: &mut MessageReader<'_>) -> Result<Self, Malformed> {
         let seq = r.u32("sequence")?;
         let token_seq = r.u32("token sequence")?;
         let aru = r.u32("aru")?;
@@ -46,7 +50,7 @@ impl OrfToken {
         let fcc = r.u32("flow control count")?;
         let retrans_flg = r.u32("retransmission flag")? != 0;
         let entries = r.count(MAX_RETRANSMITS, "number of retransmission requests")?;
-        let item = |r: &mut Source<'_>| {
+        let item = |r: &mut MessageReader<'_>| {
             Ok(RetransmitItem { ring: r.ring()?, seq: r.u32("requested sequence")? })
         };
         let retransmits = (0..entries).map(|_| item(r)).collect::<Result<_, Malformed>>()?;
@@ -54,7 +58,7 @@ impl OrfToken {
     }
 
     pub(crate) fn encode(&self, from: Node, to: Node) -> Bytes {
-        let mut w = start(ORF_TOKEN, from.0, to.0);
+        let mut w = message_writer(ORF_TOKEN, from.0, to.0);
         w.u32(self.seq).u32(self.token_seq).u32(self.aru).u32(self.aru_addr);
         put_ring(&mut w, self.ring);
         w.u32(self.backlog).u32(self.fcc).u32(u32::from(self.retrans_flg));
@@ -67,27 +71,28 @@ impl OrfToken {
     }
 }
 
-/// Goes round twice when a ring is formed: to collect, then to tell.
+/// The token that forms a ring. Its first rotation collects an entry from each member, and its
+/// second distributes the complete list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct CommitToken {
     pub(crate) token_seq: u32,
     pub(crate) ring: RingId,
     pub(crate) retrans_flg: u32,
-    /// How many members have filled in their entry.
+    /// The number of members that have filled in their entry (upstream's `memb_index`).
     pub(crate) filled: usize,
-    /// The members in the order of the ring.
+    /// The members in the order of the rotation, starting with the representative.
     pub(crate) members: Vec<Node>,
-    /// What each has of its old ring.
+    /// One entry for each member, in the same order.
     pub(crate) entries: Vec<CommitEntry>,
 }
 
-/// What one member has of its old ring.
+/// What one member has received in its old ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CommitEntry {
     pub(crate) ring: RingId,
     pub(crate) aru: u32,
     pub(crate) high_delivered: u32,
-    /// Whether it lacks nothing that others of the old ring have.
+    /// Whether the member has no gaps, and no other member of its old ring has a higher aru.
     pub(crate) received: bool,
 }
 
@@ -98,7 +103,7 @@ impl CommitEntry {
 }
 
 impl CommitToken {
-    pub(super) fn decode(r: &mut Source<'_>) -> Result<Self, Malformed> {
+    pub(super) fn decode(r: &mut MessageReader<'_>) -> Result<Self, Malformed> {
         let token_seq = r.u32("token sequence")?;
         let ring = r.ring()?;
         let retrans_flg = r.u32("retransmission flag")?;
@@ -108,7 +113,7 @@ impl CommitToken {
             return Err(r.reader.refuse("a member index within the members"));
         }
         let members = (0..count).map(|_| r.node("member")).collect::<Result<_, _>>()?;
-        let entry = |r: &mut Source<'_>| {
+        let entry = |r: &mut MessageReader<'_>| {
             Ok(CommitEntry {
                 ring: r.ring()?,
                 aru: r.u32("aru")?,
@@ -121,7 +126,7 @@ impl CommitToken {
     }
 
     pub(crate) fn encode(&self, from: Node, to: Node) -> Bytes {
-        let mut w = start(COMMIT_TOKEN, from.0, to.0);
+        let mut w = message_writer(COMMIT_TOKEN, from.0, to.0);
         w.u32(self.token_seq);
         put_ring(&mut w, self.ring);
         let filled = u32::try_from(self.filled).expect("at most the number of members");

@@ -1,5 +1,5 @@
-//! Committing: the commit token goes round and collects what each member has
-//! of its old ring. From here on the new ring's id is this node's.
+//! The COMMIT state. The commit token makes its first rotation, in which each member records what
+//! it has received in its old ring. A node adopts the new ring ID when it enters this state.
 
 use std::collections::BTreeSet;
 
@@ -8,128 +8,148 @@ use sansio::Mono;
 use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 
-use super::gather::{Cause, Gather, Lists};
+use super::gather::{Gather, GatherCause, MembershipLists};
 use super::recovery::Recovery;
-use super::sort_queue::History;
-use super::{Phase, Station, Timer};
+use super::sort_queue::RingState;
+use super::{NodeContext, Phase, Timer};
 use crate::message::{CommitEntry, CommitToken, Join};
 use crate::seq::before;
 
-/// The data of the phase.
 #[derive(Clone, Debug)]
 pub(crate) struct Commit {
-    pub(crate) old: History,
-    pub(crate) lists: Lists,
-    /// The members in the order of the ring.
+    /// The last ring that this node installed.
+    pub(crate) old_ring: RingState,
+    /// The lists on which consensus was reached. GATHER resumes with them if the commit fails.
+    pub(crate) lists: MembershipLists,
+    /// The members of the new ring, in ascending order, which is the order of the token's rotation.
     pub(crate) members: Vec<Node>,
-    /// Who gets the token from this node.
-    pub(crate) next: Node,
-    /// The token as it was sent, for sending it again.
-    pub(crate) sent: Bytes,
+    /// The member to which this node forwards the token.
+    pub(crate) successor: Node,
+    /// The encoded commit token, for retransmission.
+    pub(crate) last_sent_token: Bytes,
 }
 
 impl Commit {
-    /// The token of a ring that this node forms.
-    pub(crate) fn create(st: &Station, members: BTreeSet<Node>) -> CommitToken {
+    /// Creates the commit token of a new ring with this node as its representative.
+    pub(crate) fn create_token(ctx: &NodeContext, members: BTreeSet<Node>) -> CommitToken {
         let members: Vec<Node> = members.into_iter().collect();
         let entries = vec![CommitEntry::EMPTY; members.len()];
-        let ring = RingId { rep: st.me, seq: st.reserve.next(st.seq_seen) };
+        let ring = RingId { rep: ctx.me, seq: ctx.reservation.next_seq(ctx.max_ring_seq) };
         CommitToken { token_seq: 0, ring, retrans_flg: 0, filled: 0, members, entries }
     }
 
-    /// Fills in this node's entry and passes the token on.
+    /// Adopts the token's ring ID, fills in this node's entry and forwards the token.
     pub(crate) fn enter(
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
-        old: History,
-        lists: Lists,
+        old_ring: RingState,
+        lists: MembershipLists,
         mut token: CommitToken,
     ) -> Phase {
-        fill_in(&mut token, &old);
+        fill_in_entry(&mut token, &old_ring);
         token.token_seq = token.token_seq.wrapping_add(1);
-        st.ring = token.ring;
-        st.seq_seen = st.seq_seen.max(token.ring.seq);
-        st.reserve_ahead();
-        for timer in Timer::OF_GATHERING {
-            st.timers.disarm(*timer);
+        ctx.ring_id = token.ring;
+        ctx.max_ring_seq = ctx.max_ring_seq.max(token.ring.seq);
+        // [TOTEM-3] The reservation is extended in the background. The commit does not wait for it.
+        ctx.reserve_ahead();
+        for timer in Timer::GATHER_TIMERS {
+            ctx.timers.disarm(*timer);
         }
-        st.arm_token(now);
-        st.arm_retransmit(now);
-        st.stats.commit_entered += 1;
-        st.stats.continuous_gather = 0;
-        st.log(Level::Debug, format!("entering COMMIT state of ring {}", token.ring));
-        let next = token.members[token.filled % token.members.len()];
-        let sent = token.encode(st.me, next);
-        let commit = Self { old, lists, members: token.members, next, sent };
-        commit.send(st, now);
+        ctx.arm_token(now);
+        ctx.arm_retransmit(now);
+        ctx.stats.commit_entered += 1;
+        ctx.stats.continuous_gather = 0;
+        ctx.log(Level::Debug, format!("entering COMMIT state of ring {}", token.ring));
+        // `filled` now indexes the next member. The last member returns the token to the
+        // representative.
+        let successor = token.members[token.filled % token.members.len()];
+        let last_sent_token = token.encode(ctx.me, successor);
+        let commit = Self { old_ring, lists, members: token.members, successor, last_sent_token };
+        commit.send(ctx, now);
         Phase::Commit(Box::new(commit))
     }
 
-    fn send(&self, st: &mut Station, now: Mono) {
-        st.stats.memb_commit_token_tx += 1;
-        st.send_node(now, self.next, self.sent.clone());
+    fn send(&self, ctx: &mut NodeContext, now: Mono) {
+        ctx.stats.memb_commit_token_tx += 1;
+        ctx.send_node(now, self.successor, self.last_sent_token.clone());
     }
 
-    pub(crate) fn timeout(self: Box<Self>, st: &mut Station, now: Mono, timer: Timer) -> Phase {
+    pub(crate) fn on_timeout(
+        self: Box<Self>,
+        ctx: &mut NodeContext,
+        now: Mono,
+        timer: Timer,
+    ) -> Phase {
         match timer {
             Timer::Token => {
-                st.stats.commit_token_lost += 1;
-                return Gather::enter(st, now, self.old, self.lists, Cause::TokenLostInCommit);
+                ctx.stats.commit_token_lost += 1;
+                return Gather::enter(
+                    ctx,
+                    now,
+                    self.old_ring,
+                    self.lists,
+                    GatherCause::TokenLostInCommit,
+                );
             }
             Timer::Retransmit => {
-                self.send(st, now);
-                st.arm_retransmit(now);
+                self.send(ctx, now);
+                ctx.arm_retransmit(now);
             }
             _ => {}
         }
         Phase::Commit(self)
     }
 
-    /// The token comes again when all have filled in theirs; anything else is a
-    /// repetition.
-    pub(crate) fn commit_token(
+    /// Enters RECOVERY when the commit token returns with the entries of all members. Any other
+    /// commit token is a retransmission or belongs to another ring, and is ignored.
+    pub(crate) fn on_commit_token(
         self: Box<Self>,
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
         token: CommitToken,
     ) -> Phase {
-        let complete = token.filled == token.members.len() && token.members == self.members;
+        let is_complete = token.filled == token.members.len() && token.members == self.members;
         // After a restart this node may have accepted a retransmitted token that its previous
         // incarnation had already passed on. The entry then names that incarnation's ring.
         let mut entries = token.members.iter().zip(&token.entries);
-        let is_own = entries.any(|(node, entry)| *node == st.me && entry.ring == self.old.id);
-        if token.ring != st.ring || !complete || !is_own {
+        let is_own = entries.any(|(node, entry)| *node == ctx.me && entry.ring == self.old_ring.id);
+        if token.ring != ctx.ring_id || !is_complete || !is_own {
             return Phase::Commit(self);
         }
-        Recovery::enter(st, now, *self, token)
+        Recovery::enter(ctx, now, *self, token)
     }
 
-    /// A member that gathers again will not take part.
-    pub(crate) fn join(self: Box<Self>, st: &mut Station, now: Mono, join: &Join) -> Phase {
+    /// Returns to GATHER if a member of the new ring is gathering again, because that member will
+    /// not forward the token.
+    pub(crate) fn on_join(self: Box<Self>, ctx: &mut NodeContext, now: Mono, join: &Join) -> Phase {
         // [KNET-16] A member that has found another node since it agreed refuses the commit token.
-        let has_found_more =
-            st.is_over_knet && join.proc_list.iter().any(|node| !self.lists.procs.contains(node));
-        let is_late = join.ring_seq < st.ring.seq && !has_found_more;
+        let has_found_more = ctx.is_over_knet
+            && join.proc_list.iter().any(|node| !self.lists.proc_list.contains(node));
+        // A lower ring sequence shows that the member sent the join before it committed.
+        let is_late = join.ring_seq < ctx.ring_id.seq && !has_found_more;
         if !self.members.contains(&join.from) || is_late {
             return Phase::Commit(self);
         }
-        Gather::enter_on_join(st, now, self.old, self.lists, join, Cause::JoinInCommit)
+        Gather::enter_on_join(ctx, now, self.old_ring, self.lists, join, GatherCause::JoinInCommit)
     }
 }
 
-/// Tells in the token what this node has of its old ring, and finds out who
-/// lacks something that an earlier member of the same ring has.
-fn fill_in(token: &mut CommitToken, old: &History) {
+/// Records in the token what this node has received in its old ring.
+///
+/// It also clears the `received` flag of every entry of that ring whose aru is below the highest
+/// one so far, because that member lacks a message that another member has.
+fn fill_in_entry(token: &mut CommitToken, old_ring: &RingState) {
     let index = token.filled;
-    let window = &old.window;
-    let received = window.aru == window.high;
-    let (ring, aru, high_delivered) = (old.id, window.aru, old.delivered);
+    let sort_queue = &old_ring.sort_queue;
+    let received = sort_queue.aru == sort_queue.high_seq;
+    let (ring, aru, high_delivered) = (old_ring.id, sort_queue.aru, old_ring.delivered);
     token.entries[index] = CommitEntry { ring, aru, high_delivered, received };
     token.filled += 1;
-    let together = || token.entries[..=index].iter().filter(|entry| entry.ring == ring);
-    let high = together().fold(aru, |high, e| if before(high, e.aru) { e.aru } else { high });
+    let same_ring = || token.entries[..=index].iter().filter(|entry| entry.ring == ring);
+    let high_seq =
+        same_ring().fold(aru, |high_seq, e| if before(high_seq, e.aru) { e.aru } else { high_seq });
     for entry in token.entries[..=index].iter_mut().filter(|entry| entry.ring == ring) {
-        entry.received &= !before(entry.aru, high);
+        entry.received &= !before(entry.aru, high_seq);
     }
 }
 
@@ -137,9 +157,9 @@ fn fill_in(token: &mut CommitToken, old: &History) {
 mod tests {
     use super::*;
 
-    fn history(aru: u32, high: u32) -> History {
-        let mut history = History::none(RingId { rep: Node(1), seq: 4 });
-        (history.window.aru, history.window.high) = (aru, high);
+    fn history(aru: u32, high_seq: u32) -> RingState {
+        let mut history = RingState::empty(RingId { rep: Node(1), seq: 4 });
+        (history.sort_queue.aru, history.sort_queue.high_seq) = (aru, high_seq);
         history
     }
 
@@ -150,10 +170,10 @@ mod tests {
         let entries = vec![CommitEntry::EMPTY; 3];
         let mut token =
             CommitToken { token_seq: 0, ring, retrans_flg: 0, filled: 0, members, entries };
-        fill_in(&mut token, &history(5, 5));
+        fill_in_entry(&mut token, &history(5, 5));
         assert!(token.entries[0].received);
-        fill_in(&mut token, &history(9, 9));
-        fill_in(&mut token, &history(7, 8));
+        fill_in_entry(&mut token, &history(9, 9));
+        fill_in_entry(&mut token, &history(7, 8));
         let received: Vec<bool> = token.entries.iter().map(|entry| entry.received).collect();
         assert_eq!(received, [false, true, false]);
         assert_eq!(token.filled, 3);

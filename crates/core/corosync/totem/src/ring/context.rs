@@ -1,5 +1,5 @@
-//! What a node has in every phase: its identity and options, its timers, the
-//! queues of its services, and the way out.
+//! The state that a node has in every phase, and the operations that all phases share: arming
+//! timers, sending, logging, delivering to the services and reserving ring sequences.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -10,120 +10,121 @@ use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 use sansio::{Mono, Outbox, Rng, TimerTable};
 
-use super::exclusion::Exclusions;
-use super::reservation::{Request, Reserve, STEP};
+use super::exclusion::MergeBackoff;
+use super::reservation::{Reservation, ReservationWrite, STEP};
 use super::{Config, ExitReason, Output, Timer, To};
-use crate::group::{Assembler, Delivery, Group, Lanes, frame_room};
+use crate::group::{Assembler, Delivery, Group, SendQueues, frame_capacity};
 use crate::message::Mcast;
 use crate::stats::Stats;
 use crate::timing::Timing;
 
-/// Worst case of one handler: a whole window of full frames of the smallest
-/// messages is delivered when a missing one arrives.
-const OUTBOX: usize = 1 << 24;
+/// The bound of the outbox. In the worst case, one missing message arrives and a whole sort queue
+/// of frames is delivered, each full of the smallest messages.
+const MAX_OUTPUTS: usize = 1 << 24;
 
-/// A reservation reaches this much further, because peers may have heard of a higher sequence.
-const MARGIN: u64 = 64;
+/// A reservation is requested for this much beyond the highest known ring sequence, because peers
+/// may know a higher one.
+const RESERVATION_MARGIN: u64 = 64;
 
-/// How far one message raises the highest sequence heard of: four million
-/// memberships, so that honest nodes are believed at once.
-const LEAP: u64 = 1 << 24;
+/// The most by which one message can raise the highest known ring sequence. This equals four
+/// million membership changes, so a genuine sequence is adopted at once.
+const MAX_RING_SEQ_JUMP: u64 = 1 << 24;
 
 const RETRANSMIT_NOTICE_INTERVAL: Duration = Duration::from_secs(60);
 
-/// What goes to the services.
+/// An item of the totally ordered stream that the services receive.
 #[derive(Clone, Debug)]
-pub(crate) enum Upward {
+pub(crate) enum OrderedEvent {
     Message(Mcast),
     Configuration(Configuration),
 }
 
+/// The state that outlives the phases. Each phase borrows it to handle an event.
 #[derive(Clone, Debug)]
-pub(crate) struct Station {
+pub(crate) struct NodeContext {
     pub(crate) me: Node,
     pub(crate) timing: Timing,
-    /// Whom to listen to; None: anybody.
-    pub(crate) nodes: Option<BTreeSet<Node>>,
-    /// The ring this node is in or was committed to last.
-    pub(crate) ring: RingId,
-    /// The highest ring sequence heard of.
-    pub(crate) seq_seen: u64,
-    pub(crate) reserve: Reserve,
-    /// Who has said good-bye since the last membership.
-    pub(crate) said_goodbye: BTreeSet<Node>,
-    pub(crate) exclusions: Exclusions,
-    /// Whether this node gave up receiving and goes for a ring of its own.
+    /// The configured nodes. `None` accepts messages from any node.
+    pub(crate) nodelist: Option<BTreeSet<Node>>,
+    /// The ring to which this node last committed, which it may not have installed yet.
+    pub(crate) ring_id: RingId,
+    /// The highest ring sequence that this node has used or seen in a message.
+    pub(crate) max_ring_seq: u64,
+    pub(crate) reservation: Reservation,
+    /// The nodes that have sent a leave message since the last ring was installed.
+    pub(crate) leave_list: BTreeSet<Node>,
+    pub(crate) merge_backoff: MergeBackoff,
+    /// Whether this node has failed to receive, and is gathering to form a ring of its own.
     pub(crate) failed_to_receive: bool,
-    pub(crate) lanes: Lanes,
-    /// Whether whoever sends here is likely to send more at once.
+    pub(crate) send_queues: SendQueues,
+    /// [TOTEM-13] Whether a local client is likely to submit more messages immediately.
     pub(crate) expects_more: bool,
     pub(crate) assembler: Assembler,
     pub(crate) timers: TimerTable<Timer>,
     pub(crate) stats: Stats,
     pub(crate) out: Outbox<Output>,
-    /// Own messages that come back to this node.
+    /// Datagrams that this node has sent to itself. The `Loopback` timer processes them.
     pub(crate) loopback: VecDeque<Bytes>,
-    /// What waits for the services to take what they were given.
-    upward: VecDeque<Upward>,
-    /// Whether they were given something of their synchronization.
-    paused: bool,
-    /// Who left with the last transitional configuration.
+    /// Events that were ordered while delivery was paused.
+    deferred: VecDeque<OrderedEvent>,
+    /// [TOTEM-9] Whether delivery waits for the services to process a message of group `sync`.
+    is_delivery_paused: bool,
+    /// The nodes that left in the last transitional configuration.
     departed: BTreeSet<Node>,
-    /// Number of the next ordered message.
-    pub(crate) number: u32,
-    /// Whether the interface is up.
-    pub(crate) connected: bool,
-    /// Whether the interface has ever been up: from then on a node without it
-    /// is in a ring of its own.
-    pub(crate) has_begun: bool,
-    /// When nodes outside the ring were last reached by anything.
-    heard_by_all_at: Mono,
-    /// Before this time, a retransmit list is logged for debugging only.
+    /// The number of ordered messages that this node has originated.
+    pub(crate) mcast_count: u32,
+    pub(crate) is_interface_up: bool,
+    /// Whether the interface has ever been up. From then on, a node whose interface is down forms a
+    /// ring of its own.
+    pub(crate) was_interface_up: bool,
+    /// When this node last sent a datagram to all nodes, including those outside the ring.
+    last_broadcast_at: Mono,
+    /// Until this time, retransmit lists are logged at debug level only.
     retransmit_notice_at: Mono,
     pub(crate) is_over_knet: bool,
     pub(crate) rng: Rng,
 }
 
-impl Station {
+impl NodeContext {
     pub(crate) fn new(config: Config) -> Self {
-        let seq = Reserve::first(config.stored_ring_id.as_deref());
-        let room = frame_room(config.netmtu, config.ipv6);
+        let seq = Reservation::first_seq(config.stored_ring_id.as_deref());
+        let room = frame_capacity(config.netmtu, config.ipv6);
         Self {
             me: config.node,
             timing: config.timing,
-            nodes: config.nodes,
-            ring: RingId { rep: config.node, seq },
-            seq_seen: seq,
-            reserve: Reserve::new(config.node),
-            said_goodbye: BTreeSet::new(),
-            exclusions: Exclusions::default(),
+            nodelist: config.nodes,
+            ring_id: RingId { rep: config.node, seq },
+            max_ring_seq: seq,
+            reservation: Reservation::new(config.node),
+            leave_list: BTreeSet::new(),
+            merge_backoff: MergeBackoff::default(),
             failed_to_receive: false,
-            lanes: Lanes::new(room, config.queue_max, config.message_max),
+            send_queues: SendQueues::new(room, config.max_queue_bytes, config.max_message_len),
             expects_more: false,
             assembler: Assembler::syncing(),
             timers: TimerTable::new(),
             stats: Stats::default(),
-            out: Outbox::with_bound(OUTBOX),
+            out: Outbox::with_bound(MAX_OUTPUTS),
             loopback: VecDeque::new(),
-            upward: VecDeque::new(),
-            paused: false,
+            deferred: VecDeque::new(),
+            is_delivery_paused: false,
             departed: BTreeSet::new(),
-            number: 0,
-            connected: false,
-            has_begun: false,
-            heard_by_all_at: Mono(0),
+            mcast_count: 0,
+            is_interface_up: false,
+            was_interface_up: false,
+            last_broadcast_at: Mono(0),
             retransmit_notice_at: Mono(0),
             is_over_knet: config.is_over_knet,
             rng: Rng::new(config.seed),
         }
     }
 
-    /// Arms `timer` in `ms` milliseconds.
+    /// Arms `timer` to expire in `ms` milliseconds.
     pub(crate) fn arm(&mut self, now: Mono, timer: Timer, ms: u32) {
         self.timers.arm(timer, now + Duration::from_millis(ms.into()));
     }
 
-    /// The token is expected from now on.
+    /// Restarts the token loss timeout and the token warning.
     pub(crate) fn arm_token(&mut self, now: Mono) {
         self.arm(now, Timer::Token, self.timing.token_ms);
         match self.timing.warning() {
@@ -132,29 +133,31 @@ impl Station {
         }
     }
 
-    /// The sent token is sent again unless it comes back.
+    /// Restarts the timer that retransmits the token if it does not return.
     pub(crate) fn arm_retransmit(&mut self, now: Mono) {
         self.arm(now, Timer::Retransmit, self.timing.token_retransmit_ms);
     }
 
-    /// Sends to every node there is, and to this one.
+    /// Sends to all configured nodes, including this one.
     pub(crate) fn send_all_and_self(&mut self, now: Mono, bytes: Bytes) {
         self.loopback.push_back(bytes.clone());
         self.timers.arm_if_idle(Timer::Loopback, now);
         self.send_all(now, bytes);
     }
 
-    /// Sends to every other node there is.
+    /// Sends to all other configured nodes.
     pub(crate) fn send_all(&mut self, now: Mono, bytes: Bytes) {
-        self.heard_by_all_at = now;
+        self.last_broadcast_at = now;
         self.push_send(To::All, bytes);
     }
 
-    /// Sends an ordered message. Now and then it goes to everybody: a ring that
-    /// is busy detects others by their messages alone.
+    /// Sends an ordered message to the members of the ring.
+    ///
+    /// [TOTEM-11] One message in each `merge` interval goes to all nodes, because a busy ring sends
+    /// no merge detect messages and is detected by its ordered messages alone.
     pub(crate) fn send_ring(&mut self, now: Mono, bytes: Bytes) {
         let merge = Duration::from_millis(self.timing.merge_ms.into());
-        if now - self.heard_by_all_at >= merge && !self.exclusions.is_silent(now) {
+        if now - self.last_broadcast_at >= merge && !self.merge_backoff.is_silent(now) {
             return self.send_all(now, bytes);
         }
         self.push_send(To::Ring, bytes);
@@ -170,7 +173,7 @@ impl Station {
     }
 
     fn push_send(&mut self, to: To, bytes: Bytes) {
-        if self.connected {
+        if self.is_interface_up {
             self.out.push(Output::Send { to, bytes });
         }
     }
@@ -179,6 +182,8 @@ impl Station {
         self.out.push(Output::Log { level, text: text.into() });
     }
 
+    /// Logs the token's retransmission requests. knet logs the causes of packet loss itself, so
+    /// over knet at most one list a minute is a notice.
     pub(crate) fn log_retransmit_list(&mut self, now: Mono, list: &str) {
         let is_notice = self.retransmit_notice_at <= now;
         if is_notice && self.is_over_knet {
@@ -188,112 +193,117 @@ impl Station {
         self.log(level, format!("Retransmit List: {list}"));
     }
 
-    /// Something was not believed: counted, and told to who debugs.
-    pub(crate) fn drop_message(&mut self, why: impl std::fmt::Display) {
+    /// Counts an invalid message in `rx_msg_dropped`, and logs the reason at debug level.
+    pub(crate) fn drop_message(&mut self, reason: impl std::fmt::Display) {
         self.stats.rx_msg_dropped += 1;
-        self.log(Level::Debug, format!("message dropped: {why}"));
+        self.log(Level::Debug, format!("message dropped: {reason}"));
     }
 
-    /// Hands something up, in order.
+    /// Delivers an event to the services, or defers it while delivery is paused.
     ///
-    /// A message of the synchronization may be the one that completes it, and
-    /// from there on frames belong to other assemblies [TOTEM-9]: what follows
-    /// waits until the services have had the chance to say so.
-    pub(crate) fn hand_up(&mut self, item: Upward) {
-        if self.paused {
-            return self.upward.push_back(item);
+    /// [TOTEM-9] Any message of group `sync` may be the one that completes the synchronization, and
+    /// the frames after that one belong to the ordinary assemblies. Delivery therefore pauses after
+    /// each such message, so that the services can signal `SyncDone` first.
+    pub(crate) fn deliver_event(&mut self, event: OrderedEvent) {
+        if self.is_delivery_paused {
+            return self.deferred.push_back(event);
         }
-        match item {
-            Upward::Message(mcast) => self.deliver(&mcast),
-            Upward::Configuration(configuration) => self.configure(configuration),
+        match event {
+            OrderedEvent::Message(mcast) => self.deliver_frame(&mcast),
+            OrderedEvent::Configuration(configuration) => self.deliver_configuration(configuration),
         }
     }
 
-    /// The services have taken what they were given.
-    pub(crate) fn resume(&mut self) {
-        self.paused = false;
-        while let Some(item) = self.upward.pop_front() {
-            if self.paused {
-                return self.upward.push_front(item);
+    /// Delivers the deferred events, until one of them pauses delivery again.
+    pub(crate) fn resume_delivery(&mut self) {
+        self.is_delivery_paused = false;
+        while let Some(event) = self.deferred.pop_front() {
+            if self.is_delivery_paused {
+                return self.deferred.push_front(event);
             }
-            self.hand_up(item);
+            self.deliver_event(event);
         }
     }
 
-    fn deliver(&mut self, mcast: &Mcast) {
+    fn deliver_frame(&mut self, mcast: &Mcast) {
+        // Recovery has already extracted the message of the old ring that this one carries.
         if mcast.encapsulated {
             return;
         }
-        let (out, mut of_sync) = (&mut self.out, false);
+        let (out, mut has_sync_message) = (&mut self.out, false);
         let mut deliver = |delivery: Delivery| {
-            of_sync |= delivery.group == Group::Sync;
+            has_sync_message |= delivery.group == Group::Sync;
             out.push(Output::Deliver(delivery));
         };
         let body = mcast.content();
-        let taken = self.assembler.receive(mcast.sender, &body, mcast.swapped, &mut deliver);
-        if let Err(why) = taken {
-            self.drop_message(format_args!("frame from {}: {why}", mcast.sender));
+        let result = self.assembler.receive(mcast.sender, &body, mcast.swapped, &mut deliver);
+        if let Err(error) = result {
+            self.drop_message(format_args!("frame from {}: {error}", mcast.sender));
         }
-        if of_sync && self.assembler.syncing {
-            self.paused = true;
-            // Before everything else that is due.
+        if has_sync_message && self.assembler.is_syncing {
+            self.is_delivery_paused = true;
+            // Time 0 makes this timer expire before any other that is due.
             self.timers.arm(Timer::Deliver, Mono(0));
         }
     }
 
-    /// Who left is forgotten only when the new ring begins: behind the
-    /// transitional configuration there may be some of its last messages.
-    fn configure(&mut self, configuration: Configuration) {
+    /// The partial messages of departed nodes are discarded only at the regular configuration,
+    /// because their last fragments may follow the transitional one.
+    fn deliver_configuration(&mut self, configuration: Configuration) {
         if configuration.kind == ConfigurationKind::Regular {
             for node in std::mem::take(&mut self.departed) {
-                self.assembler.forget(node);
+                self.assembler.remove_sender(node);
             }
-            self.lanes.membership_changed();
-            self.assembler.syncing = true;
+            self.send_queues.membership_changed();
+            self.assembler.is_syncing = true;
         } else {
             self.departed = configuration.left.clone();
         }
         self.out.push(Output::Configuration(configuration));
     }
 
-    /// [TOTEM-2] Another node has used this ring sequence. It is remembered over
-    /// restarts, so a lie must not lead to where sequences end.
-    pub(crate) fn hear_of(&mut self, seq: u64) {
-        self.seq_seen = self.seq_seen.max(seq.min(self.seq_seen + LEAP));
+    /// Records a ring sequence that another node has used.
+    ///
+    /// [TOTEM-2] The highest sequence survives restarts, so the increase is limited. Otherwise one
+    /// forged message could exhaust the sequence space permanently.
+    pub(crate) fn observe_ring_seq(&mut self, seq: u64) {
+        self.max_ring_seq = self.max_ring_seq.max(seq.min(self.max_ring_seq + MAX_RING_SEQ_JUMP));
     }
 
-    /// Whether this node may agree to a membership.
-    pub(crate) fn is_reserved(&self) -> bool {
-        self.reserve.covers(self.seq_seen + STEP)
+    /// [TOTEM-3] Whether the reservation covers the sequence of the next ring. Without that, this
+    /// node must not take part in a consensus.
+    pub(crate) fn has_reservation(&self) -> bool {
+        self.reservation.covers(self.max_ring_seq + STEP)
     }
 
-    /// Asks for a reservation that suffices for what has been heard of.
+    /// Extends the reservation if the highest known ring sequence is close to its end.
     pub(crate) fn reserve_ahead(&mut self) {
-        let request = self.reserve.want(self.seq_seen + MARGIN);
+        let request = self.reservation.extend_past(self.max_ring_seq + RESERVATION_MARGIN);
         self.persist(request);
     }
 
-    pub(crate) fn persist(&mut self, request: Option<Request>) {
-        if let Some(Request { id, name, bytes }) = request {
+    pub(crate) fn persist(&mut self, request: Option<ReservationWrite>) {
+        if let Some(ReservationWrite { id, name, bytes }) = request {
             self.out.push(Output::Persist { id, name, bytes });
         }
     }
 
-    /// Whether messages of `node` count.
-    pub(crate) fn listens_to(&self, node: Node) -> bool {
-        self.nodes.as_ref().is_none_or(|nodes| nodes.contains(&node))
+    /// Whether `node` is configured. Without a nodelist, every node is.
+    pub(crate) fn is_in_nodelist(&self, node: Node) -> bool {
+        self.nodelist.as_ref().is_none_or(|nodes| nodes.contains(&node))
     }
 
-    /// Whether the nodelist lacks another node.
+    /// Whether `node` is another node that is missing from the nodelist.
     pub(crate) fn is_unlisted(&self, node: Node) -> bool {
-        node != self.me && !self.listens_to(node)
+        node != self.me && !self.is_in_nodelist(node)
     }
 
-    /// [TOTEM-18] `excluded` has the nodes that have tried in vain to join an unchanged ring.
-    pub(crate) fn note_exclusions(&mut self, now: Mono, excluded: BTreeSet<Node>) {
+    /// [TOTEM-18] Records the nodes that have tried and failed to join a ring whose members are
+    /// unchanged, and logs a warning if that starts a pause.
+    pub(crate) fn record_exclusions(&mut self, now: Mono, excluded: BTreeSet<Node>) {
         let ids = Vec::from_iter(excluded.iter().map(|node| node.0.to_string())).join(" ");
         let consensus = Duration::from_millis(self.timing.consensus_ms.into());
-        if let Some(pause) = self.exclusions.on_ring(now, excluded, consensus) {
+        if let Some(pause) = self.merge_backoff.on_ring(now, excluded, consensus) {
             let text = format!(
                 "Cannot form a ring with node(s) {ids}; trying again in {} ms. Check that all \
                  nodes have the same nodelist and can reach each other",

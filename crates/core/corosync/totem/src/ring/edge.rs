@@ -1,4 +1,5 @@
-//! What a ring is told and what it says: the plain data of its interface.
+//! The types that [`crate::Totem`] exchanges with its driver: configuration, inputs, outputs and
+//! timers.
 
 use std::collections::BTreeSet;
 
@@ -7,47 +8,46 @@ use sansio::cluster::Node;
 use sansio::cluster::ring::{Configuration, Event};
 use sansio::edge::{Level, PersistId};
 
-use super::reservation::Reserve;
+use super::reservation::Reservation;
 use crate::group::{Class, Delivery, Group, QueueLevel};
 use crate::timing::Timing;
 
 sansio::timers! {
-    /// The ring's timers.
     pub enum Timer {
-        /// The services have taken what they were given; always due at once.
+        /// Resumes delivery after a message of group `sync` [TOTEM-9]. It is always due at once.
         Deliver => "deliver",
-        /// An own message is to come back; always due at once.
+        /// Processes a datagram that this node sent to itself. It is always due at once.
         Loopback => "loopback",
-        /// The token (or, while gathering, the commit token) is lost.
+        /// The token is lost. In GATHER: no commit token has followed the consensus.
         Token => "token",
-        /// The token has been away for long.
+        /// The token has been absent for `token_warning` percent of the token timeout.
         Warning => "token-warning",
-        /// The sent token may have been lost.
+        /// Retransmits the token, which may have been lost.
         Retransmit => "token-retransmit",
-        /// The token has waited for messages that were expected.
+        /// Ends the short time for which the token waits at this node.
         Linger => "linger",
-        /// The held token is to go round once.
+        /// Releases the held token for one rotation.
         Hold => "hold",
-        /// Time to look for other rings.
+        /// Sends a merge detect, so that other rings find this idle one.
         Merge => "merge",
-        /// The heartbeat is missing.
+        /// The token has not returned within the heartbeat timeout, and counts as lost.
         Heartbeat => "heartbeat",
-        /// The join is to be sent again.
+        /// Repeats the join message.
         Join => "join",
-        /// The join's random delay is over.
+        /// Sends the join message after its random delay.
         SendJoin => "send-join",
-        /// Agreement has had its time.
+        /// The consensus timeout.
         Consensus => "consensus",
-        /// The reservation of ring ids has not been written for too long.
-        Reserve => "reserve",
-        /// What queued up while the process stood still is over.
-        Settle => "settle",
+        /// The ring ID reservation has not been written in time [TOTEM-3].
+        Reservation => "reserve",
+        /// Joins are ignored while this is armed, after a pause of the process [TOTEM-10].
+        IgnoreJoins => "settle",
     }
 }
 
 impl Timer {
-    /// Those of committing, recovery and a standing ring.
-    pub(super) const OF_RINGS: &'static [Self] = &[
+    /// The timers of COMMIT, RECOVERY and OPERATIONAL, which stop when GATHER begins.
+    pub(super) const TOKEN_TIMERS: &'static [Self] = &[
         Self::Token,
         Self::Warning,
         Self::Retransmit,
@@ -56,35 +56,35 @@ impl Timer {
         Self::Merge,
         Self::Heartbeat,
     ];
-    /// Those of gathering.
-    pub(super) const OF_GATHERING: &'static [Self] =
-        &[Self::Join, Self::SendJoin, Self::Consensus, Self::Reserve];
+    /// The timers of GATHER, which stop when COMMIT begins.
+    pub(super) const GATHER_TIMERS: &'static [Self] =
+        &[Self::Join, Self::SendJoin, Self::Consensus, Self::Reservation];
 }
 
-/// What a ring is told at its start.
+/// The settings with which a node starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// This node; not 0.
+    /// This node's ID, which must not be 0.
     pub node: Node,
-    /// Timers and constants, validated.
+    /// The timeouts and constants. The caller must have validated them.
     pub timing: Timing,
-    /// Whom to listen to; None: anybody (udp without a nodelist).
+    /// The nodelist. `None` accepts messages from any node (udp without a nodelist).
     pub nodes: Option<BTreeSet<Node>>,
     /// `totem.netmtu`: the largest datagram with its IP and UDP headers.
     pub netmtu: usize,
     /// Whether the network is IPv6, whose header is larger.
     pub ipv6: bool,
-    /// Bytes of messages that wait for the token before more are refused.
-    pub queue_max: usize,
-    /// The longest message taken. The reference's receivers end at 1 MiB and a
-    /// little more: longer ones are for rings without it.
-    pub message_max: usize,
-    /// Content of `ringid_<node>`, if it exists.
+    /// The number of bytes that may wait for the token before more messages are refused.
+    pub max_queue_bytes: usize,
+    /// The length of the longest message that may be submitted. Upstream can receive little more
+    /// than 1 MiB, so a higher limit requires a ring without upstream nodes.
+    pub max_message_len: usize,
+    /// The content of `ringid_<node>`, if the file exists.
     pub stored_ring_id: Option<Vec<u8>>,
     /// Whether the transport is knet, which logs the causes of retransmissions itself, and whose
     /// nodes become reachable one by one.
     pub is_over_knet: bool,
-    /// For the random delay of joins.
+    /// The seed for the random delay of joins.
     pub seed: u64,
 }
 
@@ -97,8 +97,8 @@ impl Config {
             nodes: None,
             netmtu: 1500,
             ipv6: false,
-            queue_max: 4 << 20,
-            message_max: (1 << 20) + (16 << 10),
+            max_queue_bytes: 4 << 20,
+            max_message_len: (1 << 20) + (16 << 10),
             stored_ring_id: None,
             is_over_knet: false,
             seed: node.0.into(),
@@ -107,128 +107,107 @@ impl Config {
 
     /// The name of the file that `stored_ring_id` is read from.
     pub fn ring_id_file(&self) -> String {
-        Reserve::file_name(self.node)
+        Reservation::file_name(self.node)
     }
 }
 
-/// What can happen to a ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// A datagram came in; its clear bytes.
+    /// A received datagram, already authenticated and decrypted.
     Datagram(Bytes),
-    /// The services want a message sent; [`crate::Totem::submit`] also says how it went.
+    /// Queues a message like [`crate::Totem::submit`], but only logs a failure.
     Submit {
-        /// Whom it is for.
         group: Group,
-        /// What it waits for.
         class: Class,
-        /// Whether it is delivered only when all members have it.
+        /// Whether it is delivered only when all members have received it.
         safe: bool,
-        /// The message.
         bytes: Bytes,
     },
-    /// The synchronization of the services is complete. To be said while the
-    /// message that completed it is being taken, before any other input or
-    /// timeout: what follows in the order is waiting for it [TOTEM-9].
+    /// The services have completed their synchronization. This must be signalled while the message
+    /// that completed it is being processed, before any other input or timeout, because the
+    /// assembly of the following messages depends on it [TOTEM-9].
     SyncDone,
-    /// The reservation is on disk.
+    /// An [`Output::Persist`] has completed, and the file is durable.
     Persisted(PersistId),
-    /// It is not.
-    PersistFailed {
-        /// The request.
-        id: PersistId,
-        /// The system's error number.
-        errno: i32,
-    },
-    /// The process stood still.
-    Paused {
-        /// For how many milliseconds.
-        ms: u64,
-    },
-    /// The interface went up or down. It starts down, and the first ring waits
-    /// until it has been up; without it later, the node is in a ring of its own.
-    Interface {
-        /// Whether it is up.
-        up: bool,
-    },
-    /// The configuration was read again.
+    /// An [`Output::Persist`] has failed.
+    PersistFailed { id: PersistId, errno: i32 },
+    /// The process did not run for `ms` milliseconds.
+    Paused { ms: u64 },
+    /// The network interface went up or down. It starts down, and the first ring waits until it has
+    /// been up. If it goes down later, the node forms a ring of its own.
+    Interface { up: bool },
+    /// The configuration was reloaded.
     Reconfigure {
-        /// New timers and constants, validated.
+        /// The caller must have validated it.
         timing: Box<Timing>,
-        /// New list of nodes.
+        /// The new nodelist.
         nodes: Option<BTreeSet<Node>>,
     },
-    /// An administrator wants the membership formed anew.
+    /// An administrator has requested a new membership round.
     ForceGather,
-    /// Leave in good order.
+    /// Leave the ring cleanly, and stop.
     Leave,
 }
 
-/// Whom a datagram goes to.
+/// The recipients of a datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:To=Destination"]
 pub enum To {
-    /// Every other node of the configuration, member or not.
+    /// All other configured nodes, whether or not they are members.
     All,
-    /// The other members of the ring; more do no harm.
+    /// The other members of the ring. Sending to further nodes does no harm.
     Ring,
     /// One other node.
     Node(Node),
 }
 
-/// Why the ring ended.
+/// Why the node has stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExitReason {
-    /// It was asked to leave.
+    /// It received [`Input::Leave`].
     Left,
-    /// The state directory does not take the ring id.
+    /// The ring ID could not be written to the state directory.
     RingIdNotStored,
 }
 
-/// What a ring wants done.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Send a datagram; it may be lost.
+    /// Send a datagram. It may be lost.
     Send {
-        /// Whom to.
         to: To,
-        /// Its clear bytes.
+        /// The datagram before encryption.
         bytes: Bytes,
     },
-    /// Replace a file in the state directory, durably.
+    /// Durably replace a file in the state directory, and answer with [`Input::Persisted`] or
+    /// [`Input::PersistFailed`].
     Persist {
-        /// The number of the request.
         id: PersistId,
-        /// The file's name.
         name: String,
-        /// Its content.
         bytes: Vec<u8>,
     },
-    /// A message, in order.
+    /// A message for the services, in total order.
     Deliver(Delivery),
-    /// A membership change, in order with the messages.
+    /// A transitional or regular configuration, in order with the messages.
     Configuration(Configuration),
-    /// Another node wants a ring with a node that is not in this node's nodelist.
+    /// [TOTEM-17] A join has proposed a node that is not in this node's nodelist.
     Unlisted {
         /// The node that is not listed.
         node: Node,
         /// The sender of the join.
         named_by: Node,
     },
-    /// How full the queue is now.
+    /// The send queue has reached another level.
     Level(QueueLevel),
-    /// Say something to the administrator.
     Log {
-        /// How important it is.
         level: Level,
-        /// What.
         text: String,
     },
-    /// The ring has ended; nothing follows.
+    /// The node has stopped. No output follows.
     Exit(ExitReason),
 }
 
 impl Output {
-    /// The ring's event for the services, if it is one.
+    /// The event for the services, if this output is a delivery or a configuration.
     pub fn event(&self) -> Option<Event> {
         match self {
             Self::Deliver(Delivery { from, bytes, .. }) => {

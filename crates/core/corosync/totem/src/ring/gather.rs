@@ -1,5 +1,11 @@
-//! Gathering: every node tells whom it thinks of as a member and whom as
-//! failed, until all who are left say the same.
+//! The GATHER state, in which the nodes reach consensus on the members of the next ring.
+//!
+//! Each node broadcasts join messages with its *proc list*, the nodes that it knows of, and its
+//! *failed list*. It merges the lists of the joins that it receives into its own, and restarts
+//! GATHER whenever they grow. Consensus is reached when every *candidate*, a node that is in the
+//! proc list and not in the failed list, has sent identical lists. The candidate with the lowest ID
+//! is the representative, and creates the commit token. Nodes that have not agreed by the consensus
+//! timeout are added to the failed list.
 
 use std::collections::BTreeSet;
 
@@ -8,15 +14,17 @@ use sansio::cluster::Node;
 use sansio::edge::Level;
 
 use super::commit::Commit;
-use super::sort_queue::History;
-use super::{ExitReason, Output, Phase, Station, Timer};
+use super::sort_queue::RingState;
+use super::{ExitReason, NodeContext, Output, Phase, Timer};
 use crate::message::{CommitToken, Join, MAX_NODES, Mcast};
 
-/// Why a node gathers.
+/// The reason for entering GATHER, which is logged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Cause {
+pub(crate) enum GatherCause {
+    /// Some candidates did not agree in time.
     ConsensusTimeout,
     TokenLostInOperational,
+    /// Consensus was reached, but no commit token followed.
     ConsensusTimeoutExpired,
     TokenLostInCommit,
     TokenLostInRecovery,
@@ -34,7 +42,7 @@ pub(crate) enum Cause {
     MemberUnreachable,
 }
 
-impl Cause {
+impl GatherCause {
     fn text(self) -> &'static str {
         match self {
             Self::ConsensusTimeout => "the consensus timeout expired",
@@ -58,318 +66,370 @@ impl Cause {
     }
 }
 
-/// Whom a node thinks of as members of the next ring, and whom as failed.
+/// This node's proposal for the next ring, as its join messages carry it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Lists {
-    pub(crate) procs: BTreeSet<Node>,
-    pub(crate) failed: BTreeSet<Node>,
+pub(crate) struct MembershipLists {
+    /// All nodes that are considered for the ring, including those that have failed.
+    pub(crate) proc_list: BTreeSet<Node>,
+    /// The nodes that must not be members.
+    pub(crate) failed_list: BTreeSet<Node>,
 }
 
-impl Lists {
-    pub(crate) fn of(members: &BTreeSet<Node>) -> Self {
-        Self { procs: members.clone(), failed: BTreeSet::new() }
+impl MembershipLists {
+    pub(crate) fn from_members(members: &BTreeSet<Node>) -> Self {
+        Self { proc_list: members.clone(), failed_list: BTreeSet::new() }
     }
 
-    /// Who would be in the ring.
+    /// The members of the proposed ring.
     pub(crate) fn candidates(&self) -> BTreeSet<Node> {
-        self.procs.difference(&self.failed).copied().collect()
+        self.proc_list.difference(&self.failed).copied().collect()
     }
 }
 
-/// The data of the phase.
 #[derive(Clone, Debug)]
 pub(crate) struct Gather {
-    /// The last ring that stood.
-    pub(crate) old: History,
-    pub(crate) lists: Lists,
-    /// Who has said the same as this node.
+    /// The last ring that this node installed.
+    pub(crate) old_ring: RingState,
+    pub(crate) lists: MembershipLists,
+    /// This node, and the nodes that have sent a join with the same lists.
     consensus: BTreeSet<Node>,
 }
 
 impl Gather {
-    /// Begins to gather. The other phases' timers end with them.
+    /// Enters or restarts GATHER. This stops the token timers, discards any agreement so far, and
+    /// restarts the consensus timeout.
     pub(crate) fn enter(
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
-        old: History,
-        mut lists: Lists,
-        cause: Cause,
+        old_ring: RingState,
+        mut lists: MembershipLists,
+        cause: GatherCause,
     ) -> Phase {
-        lists.procs.insert(st.me);
-        for timer in Timer::OF_RINGS {
-            st.timers.disarm(*timer);
+        lists.proc_list.insert(ctx.me);
+        for timer in Timer::TOKEN_TIMERS {
+            ctx.timers.disarm(*timer);
         }
-        // [TOTEM-15] If only this node has removed a member, each would exclude the other at the
-        // same moment, and the other members would take sides.
-        let has_unlisted = lists.candidates().iter().any(|node| st.is_unlisted(*node));
-        let lead_ms = st.timing.join_ms.saturating_mul(2).min(st.timing.consensus_ms / 4);
-        st.arm(now, Timer::Consensus, st.timing.consensus_ms - u32::from(has_unlisted) * lead_ms);
-        st.stats.gather_entered += 1;
-        if cause == Cause::ConsensusTimeoutExpired {
-            st.stats.continuous_gather += 1;
+        // [TOTEM-15] Time out early if a candidate is missing from the nodelist. If only this node
+        // has removed it, the two would otherwise exclude each other at the same moment, and the
+        // other members would be split between them.
+        let has_unlisted = lists.candidates().iter().any(|node| ctx.is_unlisted(*node));
+        let lead_ms = ctx.timing.join_ms.saturating_mul(2).min(ctx.timing.consensus_ms / 4);
+        ctx.arm(now, Timer::Consensus, ctx.timing.consensus_ms - u32::from(has_unlisted) * lead_ms);
+        ctx.stats.gather_entered += 1;
+        if cause == GatherCause::ConsensusTimeoutExpired {
+            ctx.stats.continuous_gather += 1;
         }
-        st.log(Level::Debug, format!("entering GATHER state because {}", cause.text()));
-        if st.stats.is_firewall_likely() {
-            st.log(Level::Warning, FIREWALL);
+        ctx.log(Level::Debug, format!("entering GATHER state because {}", cause.text()));
+        if ctx.stats.is_firewall_likely() {
+            ctx.log(Level::Warning, FIREWALL_WARNING);
         }
-        let consensus = BTreeSet::from([st.me]);
-        let gather = Self { old, lists, consensus };
-        gather.tell(st, now);
+        let consensus = BTreeSet::from([ctx.me]);
+        let gather = Self { old_ring, lists, consensus };
+        gather.schedule_join(ctx, now);
         Phase::Gather(Box::new(gather))
     }
 
-    /// Begins to gather because of a join, with what it tells.
+    /// Enters GATHER from another state because of `join`.
     pub(crate) fn enter_on_join(
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
-        old: History,
-        lists: Lists,
+        old_ring: RingState,
+        lists: MembershipLists,
         join: &Join,
-        cause: Cause,
+        cause: GatherCause,
     ) -> Phase {
-        let mut gather = Self { old, lists, consensus: BTreeSet::new() };
-        gather.learn(st, join);
-        match Self::enter(st, now, gather.old, gather.lists, cause) {
-            Phase::Gather(gather) => gather.join(st, now, join),
+        // Merge first, so that this node's first join already has the combined lists. The join is
+        // then handled again, because it counts towards consensus if the lists are now equal.
+        let mut gather = Self { old_ring, lists, consensus: BTreeSet::new() };
+        gather.merge_join(ctx, join);
+        match Self::enter(ctx, now, gather.old_ring, gather.lists, cause) {
+            Phase::Gather(gather) => gather.on_join(ctx, now, join),
             other => other,
         }
     }
 
-    /// Gathers to be alone: this node holds the others up.
+    /// Enters GATHER with this node in its own failed list, because it keeps the ring's aru from
+    /// advancing. It will form a ring of its own.
     pub(crate) fn failed_to_receive(
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
-        old: History,
-        mut lists: Lists,
+        old_ring: RingState,
+        mut lists: MembershipLists,
     ) -> Phase {
-        st.log(Level::Error, "FAILED TO RECEIVE");
-        st.failed_to_receive = true;
-        lists.failed.insert(st.me);
-        Self::enter(st, now, old, lists, Cause::FailedToReceive)
+        ctx.log(Level::Error, "FAILED TO RECEIVE");
+        ctx.failed_to_receive = true;
+        lists.failed_list.insert(ctx.me);
+        Self::enter(ctx, now, old_ring, lists, GatherCause::FailedToReceive)
     }
 
-    /// Sends the join, now or after the random delay against bursts, and
-    /// sees to it that it is sent again.
-    fn tell(&self, st: &mut Station, now: Mono) {
-        st.arm(now, Timer::Join, st.timing.join_ms);
-        if st.timing.send_join_ms == 0 {
-            return self.send_join(st, now);
+    /// Sends the join and arms the timer that repeats it. If `send_join` is configured, the join is
+    /// delayed by a random time to avoid bursts from many nodes.
+    fn schedule_join(&self, ctx: &mut NodeContext, now: Mono) {
+        ctx.arm(now, Timer::Join, ctx.timing.join_ms);
+        if ctx.timing.send_join_ms == 0 {
+            return self.send_join(ctx, now);
         }
-        let delay_ms = st.rng.below(st.timing.send_join_ms.into());
-        st.arm(now, Timer::SendJoin, u32::try_from(delay_ms).unwrap_or(0));
+        let delay_ms = ctx.rng.below(ctx.timing.send_join_ms.into());
+        ctx.arm(now, Timer::SendJoin, u32::try_from(delay_ms).unwrap_or(0));
     }
 
-    /// [TOTEM-3] A node says nothing to a membership that its reservation does
-    /// not cover: the others go on without it rather than wait for its disk.
-    fn send_join(&self, st: &mut Station, now: Mono) {
-        st.reserve_ahead();
-        if !st.is_reserved() {
-            let patience_ms = st.timing.consensus_ms.saturating_mul(2);
-            let at = now + std::time::Duration::from_millis(patience_ms.into());
-            return st.timers.arm_if_idle(Timer::Reserve, at);
+    /// [TOTEM-3] A node sends no join while its reservation does not cover the next ring. The other
+    /// nodes then continue without it instead of waiting for its disk.
+    fn send_join(&self, ctx: &mut NodeContext, now: Mono) {
+        ctx.reserve_ahead();
+        if !ctx.has_reservation() {
+            let timeout_ms = ctx.timing.consensus_ms.saturating_mul(2);
+            let at = now + std::time::Duration::from_millis(timeout_ms.into());
+            return ctx.timers.arm_if_idle(Timer::Reservation, at);
         }
-        st.timers.disarm(Timer::Reserve);
+        ctx.timers.disarm(Timer::Reservation);
         let join = Join {
-            from: st.me,
+            from: ctx.me,
             leaving: false,
-            ring_seq: st.ring.seq,
-            proc_list: self.lists.procs.iter().copied().collect(),
-            failed_list: self.lists.failed.iter().copied().collect(),
+            ring_seq: ctx.ring_id.seq,
+            proc_list: self.lists.proc_list.iter().copied().collect(),
+            failed_list: self.lists.failed_list.iter().copied().collect(),
         };
-        st.stats.memb_join_tx += 1;
-        st.send_all_and_self(now, join.encode());
+        ctx.stats.memb_join_tx += 1;
+        ctx.send_all_and_self(now, join.encode());
     }
 
-    pub(crate) fn timeout(mut self: Box<Self>, st: &mut Station, now: Mono, timer: Timer) -> Phase {
+    pub(crate) fn on_timeout(
+        mut self: Box<Self>,
+        ctx: &mut NodeContext,
+        now: Mono,
+        timer: Timer,
+    ) -> Phase {
         match timer {
-            Timer::Join => self.tell(st, now),
-            Timer::SendJoin => self.send_join(st, now),
-            Timer::Consensus => return self.consensus_due(st, now),
+            Timer::Join => self.schedule_join(ctx, now),
+            Timer::SendJoin => self.send_join(ctx, now),
+            Timer::Consensus => return self.on_consensus_timeout(ctx, now),
             Timer::Token => {
-                st.stats.gather_token_lost += 1;
-                st.stats.consensus_timeouts += 1;
-                self.exclude_silent(st);
-                let cause = Cause::ConsensusTimeoutExpired;
-                return Self::enter(st, now, self.old, self.lists, cause);
+                // The commit token that `on_consensus_timeout` waited for has not arrived.
+                ctx.stats.gather_token_lost += 1;
+                ctx.stats.consensus_timeouts += 1;
+                self.fail_nodes_without_consensus(ctx);
+                let cause = GatherCause::ConsensusTimeoutExpired;
+                return Self::enter(ctx, now, self.old_ring, self.lists, cause);
             }
-            Timer::Reserve => return Self::reservation_ended(st),
+            Timer::Reservation => return Self::on_reservation_timeout(ctx),
             _ => {}
         }
         Phase::Gather(self)
     }
 
-    fn reservation_ended(st: &mut Station) -> Phase {
+    fn on_reservation_timeout(ctx: &mut NodeContext) -> Phase {
         let text = "Leaving the cluster: the ring ID could not be written for so long that it \
                     could repeat after a restart. Check the disk of the state directory";
-        st.log(Level::Critical, text);
-        st.exit(ExitReason::RingIdNotStored);
+        ctx.log(Level::Critical, text);
+        ctx.exit(ExitReason::RingIdNotStored);
         Phase::Stopped
     }
 
-    /// Agreement had its time: who has not agreed has failed.
-    fn consensus_due(mut self: Box<Self>, st: &mut Station, now: Mono) -> Phase {
-        st.stats.consensus_timeouts += 1;
-        if self.is_agreed(st) {
-            self.consensus = BTreeSet::from([st.me]);
-            st.arm(now, Timer::Token, st.timing.token_ms);
+    /// Restarts GATHER without the nodes that have not agreed in time.
+    fn on_consensus_timeout(mut self: Box<Self>, ctx: &mut NodeContext, now: Mono) -> Phase {
+        ctx.stats.consensus_timeouts += 1;
+        if self.has_consensus(ctx) {
+            // All candidates have agreed, but no commit token has arrived. Wait one token timeout
+            // for it. Each candidate must agree again meanwhile, so that one that has since failed
+            // is excluded when that time is up.
+            self.consensus = BTreeSet::from([ctx.me]);
+            ctx.arm(now, Timer::Token, ctx.timing.token_ms);
             return Phase::Gather(self);
         }
-        self.exclude_silent(st);
-        Self::enter(st, now, self.old, self.lists, Cause::ConsensusTimeout)
+        self.fail_nodes_without_consensus(ctx);
+        Self::enter(ctx, now, self.old_ring, self.lists, GatherCause::ConsensusTimeout)
     }
 
-    fn exclude_silent(&mut self, st: &Station) {
-        if self.is_agreed(st) {
+    fn fail_nodes_without_consensus(&mut self, ctx: &NodeContext) {
+        if self.has_consensus(ctx) {
             return;
         }
-        let silent = self.lists.procs.difference(&self.consensus);
-        self.lists.failed.extend(silent.copied());
+        let without_consensus = self.lists.proc_list.difference(&self.consensus);
+        self.lists.failed_list.extend(without_consensus.copied());
     }
 
-    /// Whether all who would be in the ring say the same.
-    fn is_agreed(&self, st: &Station) -> bool {
+    /// Whether all candidates have sent the same lists as this node. There may be no candidates
+    /// only after a failure to receive, when this node is in its own failed list.
+    fn has_consensus(&self, ctx: &NodeContext) -> bool {
         let candidates = self.lists.candidates();
-        (!candidates.is_empty() || st.failed_to_receive) && candidates.is_subset(&self.consensus)
+        (!candidates.is_empty() || ctx.failed_to_receive) && candidates.is_subset(&self.consensus)
     }
 
-    /// Another node's view.
-    pub(crate) fn join(mut self: Box<Self>, st: &mut Station, now: Mono, join: &Join) -> Phase {
-        let same = |list: &[Node], set: &BTreeSet<Node>| {
+    /// Counts a join with the same lists towards consensus, and merges any other.
+    pub(crate) fn on_join(
+        mut self: Box<Self>,
+        ctx: &mut NodeContext,
+        now: Mono,
+        join: &Join,
+    ) -> Phase {
+        let is_equal = |list: &[Node], set: &BTreeSet<Node>| {
             list.len() == set.len() && list.iter().all(|node| set.contains(node))
         };
-        if same(&join.proc_list, &self.lists.procs) && same(&join.failed_list, &self.lists.failed) {
+        if is_equal(&join.proc_list, &self.lists.proc_list)
+            && is_equal(&join.failed_list, &self.lists.failed_list)
+        {
             if !join.leaving {
                 self.consensus.insert(join.from);
             }
-            return self.agree(st, now);
+            return self.form_ring_if_representative(ctx, now);
         }
-        if !self.learn(st, join) {
+        if !self.merge_join(ctx, join) {
             return Phase::Gather(self);
         }
-        Self::enter(st, now, self.old, self.lists, Cause::Join)
+        Self::enter(ctx, now, self.old_ring, self.lists, GatherCause::Join)
     }
 
-    /// Takes another view over, as far as it binds this node. Says whether it
-    /// told something new; when not, the deadline of agreement stands.
-    fn learn(&mut self, st: &mut Station, join: &Join) -> bool {
+    /// Merges the lists of another node's join into this node's. Returns whether they changed. If
+    /// they did not, GATHER is not restarted and the consensus timeout keeps running.
+    fn merge_join(&mut self, ctx: &mut NodeContext, join: &Join) -> bool {
         let mut lists = self.lists.clone();
-        lists.procs.insert(st.me);
-        if lists.failed.contains(&join.from) {
+        lists.proc_list.insert(ctx.me);
+        // A node that has failed has no influence on the proposal.
+        if lists.failed_list.contains(&join.from) {
             return false;
         }
-        lists.procs.extend(&join.proc_list);
-        if join.failed_list.contains(&st.me) {
-            // Who takes this node for failed will not be in a ring with it.
-            lists.failed.insert(join.from);
-        } else if self.old.members.contains(&join.from) {
-            lists.failed.extend(&join.failed_list);
+        lists.proc_list.extend(&join.proc_list);
+        if join.failed_list.contains(&ctx.me) {
+            // The sender will not form a ring with this node, so this node excludes the sender too.
+            lists.failed_list.insert(join.from);
+        } else if self.old_ring.members.contains(&join.from) {
+            // Only members of the old ring are trusted to declare other nodes failed.
+            lists.failed_list.extend(&join.failed_list);
         }
-        self.exclude_unlisted(st, join, &mut lists);
-        if lists.procs.len() > MAX_NODES || lists.failed.len() > MAX_NODES {
-            st.drop_message("the join message exceeds the limit of 384 nodes");
+        self.exclude_unlisted(ctx, join, &mut lists);
+        if lists.proc_list.len() > MAX_NODES || lists.failed_list.len() > MAX_NODES {
+            ctx.drop_message("the join message exceeds the limit of 384 nodes");
             return false;
         }
         std::mem::replace(&mut self.lists, lists) != self.lists
     }
 
-    /// [TOTEM-17] This node cannot exchange messages with a node that its nodelist lacks, so it
-    /// excludes that node at once. Only the members of its last ring accept that.
-    fn exclude_unlisted(&self, st: &mut Station, join: &Join, lists: &mut Lists) {
-        let is_new = |node: &Node| !self.old.members.contains(node);
+    /// [TOTEM-17] This node cannot exchange messages with a node that is missing from its nodelist,
+    /// so it excludes a new one at once.
+    fn exclude_unlisted(&self, ctx: &mut NodeContext, join: &Join, lists: &mut MembershipLists) {
+        let is_new = |node: &Node| !self.old_ring.members.contains(node);
         for node in join.proc_list.iter().copied().filter(is_new) {
-            if !st.is_unlisted(node) {
+            if !ctx.is_unlisted(node) {
                 continue;
             }
+            // Only the members of the old ring adopt this node's failed list. Any other sender
+            // would keep proposing the unlisted node, so it is excluded too.
             let is_wanted = !join.failed_list.contains(&node);
             if is_wanted && is_new(&join.from) {
-                lists.failed.insert(join.from);
+                lists.failed_list.insert(join.from);
             }
-            if lists.failed.insert(node) && is_wanted {
-                st.out.push(Output::Unlisted { node, named_by: join.from });
+            if lists.failed_list.insert(node) && is_wanted {
+                ctx.out.push(Output::Unlisted { node, named_by: join.from });
             }
         }
     }
 
-    /// The lowest of those who agree forms the ring.
-    fn agree(mut self: Box<Self>, st: &mut Station, now: Mono) -> Phase {
-        if !self.is_agreed(st) || !st.is_reserved() {
+    /// Creates the commit token if consensus is reached and this node is the candidate with the
+    /// lowest ID. The other candidates stay in GATHER until the token arrives.
+    fn form_ring_if_representative(mut self: Box<Self>, ctx: &mut NodeContext, now: Mono) -> Phase {
+        if !self.has_consensus(ctx) || !ctx.has_reservation() {
             return Phase::Gather(self);
         }
-        if st.failed_to_receive {
-            st.failed_to_receive = false;
-            self.lists = Lists::of(&BTreeSet::from([st.me]));
+        if ctx.failed_to_receive {
+            // Form a ring of this node alone. Merge detection will find the others again.
+            ctx.failed_to_receive = false;
+            self.lists = MembershipLists::from_members(&BTreeSet::from([ctx.me]));
         }
         let members = self.lists.candidates();
-        if members.first() != Some(&st.me) {
+        if members.first() != Some(&ctx.me) {
             return Phase::Gather(self);
         }
-        st.log(Level::Debug, "consensus reached: creating the commit token as the representative");
-        let token = Commit::create(st, members);
-        Commit::enter(st, now, self.old, self.lists, token)
+        ctx.log(Level::Debug, "consensus reached: creating the commit token as the representative");
+        let token = Commit::create(ctx, members);
+        Commit::enter(ctx, now, self.old_ring, self.lists, token)
     }
 
-    /// The representative forms the ring [TOTEM-7]: with just the members that
-    /// this node agreed to, and a ring id that is new.
-    pub(crate) fn commit_token(
+    /// Enters COMMIT if the representative's commit token is acceptable.
+    ///
+    /// [TOTEM-7] Its members must be exactly this node's candidates, and its ring sequence must be
+    /// higher than any to which this node has committed.
+    pub(crate) fn on_commit_token(
         self: Box<Self>,
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
         token: CommitToken,
     ) -> Phase {
         let members: BTreeSet<Node> = token.members.iter().copied().collect();
-        let agreed = match () {
-            () if sansio::mutant::active("TOTEM-7/remove") => members.contains(&st.me),
+        let is_agreed = match () {
+            () if sansio::mutant::active("TOTEM-7/remove") => members.contains(&ctx.me),
             () if sansio::mutant::active("TOTEM-7/weaken") => {
                 members.is_subset(&self.lists.candidates())
             }
             () => members == self.lists.candidates(),
         };
-        let my_turn = token.members.get(token.filled) == Some(&st.me);
-        let ordered = token.members.is_sorted() && members.len() == token.members.len();
-        let is_listed = !members.iter().any(|node| st.is_unlisted(*node));
-        if !agreed || !my_turn || !ordered || !is_listed || token.ring.seq <= st.ring.seq {
+        // The entries are filled in the order of the members, so the next free one must be this
+        // node's.
+        let is_my_turn = token.members.get(token.filled) == Some(&ctx.me);
+        let is_ordered = token.members.is_sorted() && members.len() == token.members.len();
+        // [TOTEM-15] No node commits to a ring with a member that it does not list.
+        let is_listed = !members.iter().any(|node| ctx.is_unlisted(*node));
+        if !is_agreed
+            || !is_my_turn
+            || !is_ordered
+            || !is_listed
+            || token.ring.seq <= ctx.ring_id.seq
+        {
             return Phase::Gather(self);
         }
         if token.members[0] != token.ring.rep || token.filled == 0 {
-            st.drop_message("the commit token did not start at its representative");
+            ctx.drop_message("the commit token did not start at its representative");
             return Phase::Gather(self);
         }
-        if !st.reserve.covers(token.ring.seq) {
-            st.hear_of(token.ring.seq);
-            st.reserve_ahead();
+        if !ctx.reservation.covers(token.ring.seq) {
+            // [TOTEM-3] Extend the reservation, so that a retransmission of the token can be
+            // accepted.
+            ctx.observe_ring_seq(token.ring.seq);
+            ctx.reserve_ahead();
             return Phase::Gather(self);
         }
-        Commit::enter(st, now, self.old, self.lists, token)
+        Commit::enter(ctx, now, self.old_ring, self.lists, token)
     }
 
-    /// Late messages of the last ring count still; those of others show that
-    /// their senders are there.
-    pub(crate) fn mcast(mut self: Box<Self>, st: &mut Station, now: Mono, mcast: Mcast) -> Phase {
-        if mcast.from == st.me {
+    /// Stores a late message of the old ring for recovery. A message of another ring shows that its
+    /// sender may be a candidate.
+    pub(crate) fn on_mcast(
+        mut self: Box<Self>,
+        ctx: &mut NodeContext,
+        now: Mono,
+        mcast: Mcast,
+    ) -> Phase {
+        if mcast.from == ctx.me {
             return Phase::Gather(self);
         }
-        if mcast.ring != st.ring {
-            return self.foreign(st, now, mcast.from, Cause::ForeignMessageWhileGathering);
+        if mcast.ring != ctx.ring_id {
+            return self.on_foreign_message(
+                ctx,
+                now,
+                mcast.from,
+                GatherCause::ForeignMessageWhileGathering,
+            );
         }
-        if mcast.ring == self.old.id && !mcast.encapsulated {
-            self.old.insert(mcast);
+        // The two IDs differ if this node has since committed to a ring that it never installed.
+        if mcast.ring == self.old_ring.id && !mcast.encapsulated {
+            self.old_ring.insert(mcast);
         }
         Phase::Gather(self)
     }
 
-    /// Something of another ring came in: its sender may be a member.
-    pub(crate) fn foreign(
+    /// Restarts GATHER with the sender of a message from another ring, if that node is new.
+    pub(crate) fn on_foreign_message(
         mut self: Box<Self>,
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
         from: Node,
-        cause: Cause,
+        cause: GatherCause,
     ) -> Phase {
-        if self.lists.procs.len() >= MAX_NODES || !self.lists.procs.insert(from) {
+        if self.lists.proc_list.len() >= MAX_NODES || !self.lists.proc_list.insert(from) {
             return Phase::Gather(self);
         }
-        Self::enter(st, now, self.old, self.lists, cause)
+        Self::enter(ctx, now, self.old_ring, self.lists, cause)
     }
 }
 
-const FIREWALL: &str = "Totem is unable to form a cluster because of an operating system or network fault (reason: totem is continuously in gather state). The most common cause of this message is that the local firewall is configured improperly.";
+const FIREWALL_WARNING: &str = "Totem is unable to form a cluster because of an operating system or network fault (reason: totem is continuously in gather state). The most common cause of this message is that the local firewall is configured improperly.";

@@ -1,4 +1,4 @@
-//! The single ring protocol: membership by phases, order by a token.
+//! The single-ring protocol. A token orders the messages, and four states form each new ring.
 //!
 //! ```text
 //!             all agree, the lowest forms            the commit token is back
@@ -9,25 +9,24 @@
 //!    └──────────────────────────────── OPERATIONAL ◀─────────────────────────────────┘
 //! ```
 //!
-//! Each phase owns its data in a module of its own and takes what happens to it
-//! with a mutable view of the [`Station`]: what a node has in every phase. The
-//! old ring's [`window::History`] goes from phase to phase until the next ring
-//! is installed.
+//! Each state has its own module and owns its data. [`Phase`] routes an event to the current state,
+//! which borrows the [`NodeContext`] to handle it and returns the next phase. The old ring's
+//! [`RingState`] is passed from state to state until recovery installs the next ring.
 //!
-//! Requirements: docs/spec/totem.md.
+//! The requirements are in `docs/spec/totem.md`.
 
 mod circulation;
 mod commit;
+mod context;
+mod edge;
 mod exclusion;
 mod gather;
 mod operational;
 mod recovery;
 mod reservation;
-mod context;
+mod sort_queue;
 mod streak;
 mod transport_hints;
-mod edge;
-mod sort_queue;
 
 use std::collections::BTreeSet;
 
@@ -43,19 +42,19 @@ use crate::timing::Timing;
 pub use edge::{Config, ExitReason, Input, Output, Timer, To};
 
 use commit::Commit;
-use exclusion::Exclusions;
-use gather::{Cause, Gather, Lists};
+use context::NodeContext;
+use exclusion::MergeBackoff;
+use gather::{Gather, GatherCause, MembershipLists};
 use operational::Operational;
 use recovery::Recovery;
-use reservation::Reserve;
-use context::Station;
-use sort_queue::History;
+use reservation::Reservation;
+use sort_queue::RingState;
 
-/// A node's phase.
+/// The state of the membership protocol, with the data of that state.
 #[derive(Clone, Debug)]
 enum Phase {
-    /// The first reservation is not durable, or the interface is not up.
-    Starting(Box<History>),
+    /// Waiting for the first reservation to be durable and for the interface to come up.
+    Starting(Box<RingState>),
     Gather(Box<Gather>),
     Commit(Box<Commit>),
     Recovery(Box<Recovery>),
@@ -66,24 +65,27 @@ enum Phase {
 /// One node of a Totem ring.
 #[derive(Clone, Debug)]
 pub struct Totem {
-    st: Station,
+    ctx: NodeContext,
     phase: Phase,
     last_timer: Option<Timer>,
     malformed_datagrams: u64,
 }
 
 impl Totem {
-    /// A node that has just started; its interface is down.
+    /// Creates a node whose interface is down, and requests its first ring ID reservation.
     pub fn new(now: Now, config: Config) -> Self {
-        let mut st = Station::new(config);
-        st.reserve_ahead();
-        st.arm(now.mono, Timer::Reserve, st.timing.consensus_ms.saturating_mul(2));
-        let phase = Phase::Starting(Box::new(History::none(st.ring)));
-        Self { st, phase, last_timer: None, malformed_datagrams: 0 }
+        let mut ctx = NodeContext::new(config);
+        ctx.reserve_ahead();
+        ctx.arm(now.mono, Timer::Reservation, ctx.timing.consensus_ms.saturating_mul(2));
+        let phase = Phase::Starting(Box::new(RingState::empty(ctx.ring_id)));
+        Self { ctx, phase, last_timer: None, malformed_datagrams: 0 }
     }
 
-    /// Queues a message, or says why not. What it is part of is drained and
-    /// timed as after an input.
+    /// Queues a message for the ring. `safe` selects safe instead of agreed delivery. As after any
+    /// input, the caller must then poll the outputs and the timeout.
+    ///
+    /// # Errors
+    /// The queue is full, the message is too long, or this node has stopped.
     pub fn submit(
         &mut self,
         now: Now,
@@ -93,31 +95,30 @@ impl Totem {
         if matches!(self.phase, Phase::Stopped) {
             return Err(SubmitError::Stopped);
         }
-        self.st.lanes.submit(class, Submission { group, safe, bytes })?;
-        self.submitted(now.mono);
-        self.tell_level();
+        self.ctx.send_queues.submit(class, Submission { group, safe, bytes })?;
+        self.on_submit(now.mono);
+        self.report_queue_level();
         Ok(())
     }
 
-    /// The queues have something that they had not.
-    fn submitted(&mut self, now: Mono) {
+    /// Uses or requests the token, because there may be new messages to send.
+    fn on_submit(&mut self, now: Mono) {
         if let Phase::Operational(_) = self.phase {
-            self.dispatch(now, |phase, st, now| match phase {
-                Phase::Operational(operational) => operational.submitted(st, now),
+            self.dispatch(now, |phase, ctx, now| match phase {
+                Phase::Operational(operational) => operational.on_submit(ctx, now),
                 other => other,
             });
         }
     }
 
-    /// Says that whoever has sent here is likely to send more at once: the token
-    /// then waits a moment, so that more messages share its next round.
+    /// [TOTEM-13] Signals that a local client is likely to submit more messages immediately. The
+    /// next token then waits briefly, so that they share one rotation.
     pub fn expect_more(&mut self) {
-        self.st.expects_more = true;
+        self.ctx.expects_more = true;
     }
 
-    /// The counters.
     pub fn stats(&self) -> &Stats {
-        &self.st.stats
+        &self.ctx.stats
     }
 
     /// How many datagrams could not be decoded. The ring does not know their source addresses,
@@ -128,15 +129,15 @@ impl Totem {
 
     /// Sets every counter to zero (`stats.clear.totem`).
     pub fn clear_stats(&mut self) {
-        self.st.stats = Stats::default();
+        self.ctx.stats = Stats::default();
     }
 
-    /// The ring this node is in, or was committed to last.
+    /// The ring to which this node last committed, which it may not have installed yet.
     pub fn ring_id(&self) -> RingId {
-        self.st.ring
+        self.ctx.ring_id
     }
 
-    /// The members of the standing ring.
+    /// The members of the ring, or `None` if this node is not OPERATIONAL.
     pub fn members(&self) -> Option<&BTreeSet<Node>> {
         match &self.phase {
             Phase::Operational(operational) => Some(&operational.ring.members),
@@ -144,110 +145,118 @@ impl Totem {
         }
     }
 
-    fn tell_level(&mut self) {
-        if let Some(level) = self.st.lanes.level_change() {
-            self.st.out.push(Output::Level(level));
+    fn report_queue_level(&mut self) {
+        if let Some(level) = self.ctx.send_queues.level_change() {
+            self.ctx.out.push(Output::Level(level));
         }
     }
 
-    fn dispatch(&mut self, now: Mono, step: impl FnOnce(Phase, &mut Station, Mono) -> Phase) {
+    /// Lets `step` consume the current phase and return the next one.
+    fn dispatch(&mut self, now: Mono, step: impl FnOnce(Phase, &mut NodeContext, Mono) -> Phase) {
         let phase = std::mem::replace(&mut self.phase, Phase::Stopped);
-        self.phase = step(phase, &mut self.st, now);
-        self.tell_level();
+        self.phase = step(phase, &mut self.ctx, now);
+        self.report_queue_level();
     }
 
-    fn datagram(&mut self, now: Mono, bytes: &Bytes, own: bool) {
+    fn on_datagram(&mut self, now: Mono, bytes: &Bytes, is_loopback: bool) {
         let message = match Message::decode(bytes) {
             Ok(message) => message,
-            Err(why) => {
+            Err(error) => {
                 self.malformed_datagrams += 1;
-                return self.st.drop_message(why);
+                return self.ctx.drop_message(error);
             }
         };
-        count(&mut self.st.stats, &message);
-        if !own && !is_believable(&self.st, &message) {
-            return self.st.drop_message("the sender is this node or is not in the nodelist");
+        count_received(&mut self.ctx.stats, &message);
+        if !is_loopback && !has_valid_sender(&self.ctx, &message) {
+            return self.ctx.drop_message("the sender is this node or is not in the nodelist");
         }
         if matches!(message, Message::Token(_)) && self.has_unlisted_member() {
-            return self.st.drop_message("a member of the ring is no longer in the nodelist");
+            return self.ctx.drop_message("a member of the ring is no longer in the nodelist");
         }
-        self.dispatch(now, |phase, st, now| phase.message(st, now, message));
+        self.dispatch(now, |phase, ctx, now| phase.on_message(ctx, now, message));
     }
 
-    /// [TOTEM-15] Such a ring loses its token, so that all members time out together.
+    /// [TOTEM-15] Whether a reload has removed a member from the nodelist. The token of such a ring
+    /// is dropped, so that all members time out together.
     fn has_unlisted_member(&self) -> bool {
         let Phase::Operational(operational) = &self.phase else { return false };
-        operational.ring.members.iter().any(|node| self.st.is_unlisted(*node))
+        operational.ring.members.iter().any(|node| self.ctx.is_unlisted(*node))
     }
 
+    /// Processes one datagram that this node has sent to itself. Taking one for each timeout lets
+    /// the driver drain the outputs in between.
     fn loop_back(&mut self, now: Mono) {
-        let Some(bytes) = self.st.loopback.pop_front() else { return };
-        self.datagram(now, &bytes, true);
-        if !self.st.loopback.is_empty() {
-            self.st.timers.arm(Timer::Loopback, now);
+        let Some(bytes) = self.ctx.loopback.pop_front() else { return };
+        self.on_datagram(now, &bytes, true);
+        if !self.ctx.loopback.is_empty() {
+            self.ctx.timers.arm(Timer::Loopback, now);
         }
     }
 
-    fn warn(&mut self, now: Mono) {
-        let since = self.st.stats.token_received_at().map_or(0, |at| (now - at).as_millis());
-        self.st.log(Level::Notice, format!("Token has not been received in {since} ms "));
-        if let Some(after) = self.st.timing.warning() {
-            self.st.timers.arm(Timer::Warning, now + after);
+    fn on_token_warning(&mut self, now: Mono) {
+        let since = self.ctx.stats.token_received_at().map_or(0, |at| (now - at).as_millis());
+        self.ctx.log(Level::Notice, format!("Token has not been received in {since} ms "));
+        if let Some(after) = self.ctx.timing.warning() {
+            self.ctx.timers.arm(Timer::Warning, now + after);
         }
     }
 
-    /// After a long pause the others have gone on: what this node believes of
-    /// the ring is over, and so are the joins that wait in the socket.
-    fn paused(&mut self, now: Mono, ms: u64) {
-        let token_ms = u64::from(self.st.timing.token_ms);
+    /// [TOTEM-10] Handles a pause of this process. After half the token timeout, the joins that are
+    /// waiting in the socket are stale. After the whole timeout, the other members have given up
+    /// the ring.
+    fn on_pause(&mut self, now: Mono, ms: u64) {
+        let token_ms = u64::from(self.ctx.timing.token_ms);
         if ms <= token_ms / 2 {
             return;
         }
         let text = format!("Process pause detected for {ms} ms, flushing membership messages.");
-        self.st.log(Level::Notice, text);
-        let settle_ms = self.st.timing.join_ms;
-        self.st.arm(now, Timer::Settle, settle_ms);
+        self.ctx.log(Level::Notice, text);
+        let ignore_ms = self.ctx.timing.join_ms;
+        self.ctx.arm(now, Timer::IgnoreJoins, ignore_ms);
         if ms >= token_ms {
-            self.dispatch(now, |phase, st, now| phase.gather_again(st, now, Cause::Paused));
-        }
-    }
-
-    fn interface(&mut self, now: Mono, up: bool) {
-        let was_up = std::mem::replace(&mut self.st.connected, up);
-        self.st.has_begun |= up;
-        if up != was_up {
-            self.dispatch(now, |phase, st, now| match phase {
-                Phase::Starting(_) => phase.start(st, now),
-                _ => phase.gather_again(st, now, Cause::InterfaceChange),
+            self.dispatch(now, |phase, ctx, now| {
+                phase.restart_gather(ctx, now, GatherCause::Paused)
             });
         }
     }
 
-    /// As if the token had been lost.
+    fn on_interface_change(&mut self, now: Mono, up: bool) {
+        let was_up = std::mem::replace(&mut self.ctx.is_interface_up, up);
+        self.ctx.was_interface_up |= up;
+        if up != was_up {
+            self.dispatch(now, |phase, ctx, now| match phase {
+                Phase::Starting(_) => phase.start(ctx, now),
+                _ => phase.restart_gather(ctx, now, GatherCause::InterfaceChange),
+            });
+        }
+    }
+
+    /// Acts as if the token had been lost.
     fn force_gather(&mut self, now: Mono) {
-        self.dispatch(now, |phase, st, now| match phase {
-            Phase::Operational(operational) => operational.timeout(st, now, Timer::Token),
+        self.dispatch(now, |phase, ctx, now| match phase {
+            Phase::Operational(operational) => operational.on_timeout(ctx, now, Timer::Token),
             other => other,
         });
     }
 
     fn reconfigure(&mut self, timing: Timing, nodes: Option<BTreeSet<Node>>) {
-        self.st.timing = timing;
-        self.st.nodes = nodes;
-        self.st.exclusions = Exclusions::default();
+        self.ctx.timing = timing;
+        self.ctx.nodelist = nodes;
+        self.ctx.merge_backoff = MergeBackoff::default();
     }
 
-    fn persist_failed(&mut self, id: PersistId, errno: i32) {
-        let is_first = self.st.reserve.failed(id);
-        let (file, error) = (Reserve::file_name(self.st.me), sansio::cluster::errno::text(errno));
+    fn on_persist_failed(&mut self, id: PersistId, errno: i32) {
+        let is_first = self.ctx.reservation.on_persist_failed(id);
+        let (file, error) =
+            (Reservation::file_name(self.ctx.me), sansio::cluster::errno::text(errno));
         let failure = format!("Cannot write {file} in the state directory: {error}");
         if matches!(self.phase, Phase::Starting(_)) {
             let text = format!(
                 "{failure}. A node cannot join without it, because a ring ID could repeat. \
                  Repair the disk, or copy the directory to a writable one and set system.state_dir"
             );
-            self.st.log(Level::Error, text);
-            self.st.exit(ExitReason::RingIdNotStored);
+            self.ctx.log(Level::Error, text);
+            self.ctx.exit(ExitReason::RingIdNotStored);
             self.phase = Phase::Stopped;
         } else if is_first {
             let text = format!(
@@ -255,125 +264,137 @@ impl Totem {
                  change, but has to leave after about 250 changes or 100 restarts of other nodes. \
                  Check the disk"
             );
-            self.st.log(Level::Warning, text);
+            self.ctx.log(Level::Warning, text);
         }
     }
 
+    /// Broadcasts a leave message, so that the other members need no timeout, and stops.
     fn leave(&mut self, now: Mono) {
         let phase = std::mem::replace(&mut self.phase, Phase::Stopped);
-        if let Some((_, lists)) = phase.take_apart() {
-            let me = self.st.me;
+        if let Some((_, lists)) = phase.into_gather_state() {
+            let me = self.ctx.me;
             let others = |set: &BTreeSet<Node>| set.iter().filter(|n| **n != me).copied().collect();
-            // The one who leaves stands last in the failed list.
-            let mut failed_list: Vec<Node> = others(&lists.failed);
+            // Receivers take the last entry of the failed list as the node that leaves.
+            let mut failed_list: Vec<Node> = others(&lists.failed_list);
             failed_list.push(me);
-            let proc_list = others(&lists.procs);
-            let ring_seq = self.st.ring.seq;
+            let proc_list = others(&lists.proc_list);
+            let ring_seq = self.ctx.ring_id.seq;
             let join = Join { from: me, leaving: true, ring_seq, proc_list, failed_list };
-            self.st.stats.memb_join_tx += 1;
-            self.st.send_all(now, join.encode());
-            // Nothing more will be used of the reservation.
-            let request = self.st.reserve.give_back(self.st.seq_seen);
-            self.st.persist(Some(request));
+            self.ctx.stats.memb_join_tx += 1;
+            self.ctx.send_all(now, join.encode());
+            // [TOTEM-3] The next start can then continue right after the sequences that were used.
+            let request = self.ctx.reservation.release_unused(self.ctx.max_ring_seq);
+            self.ctx.persist(Some(request));
         }
-        self.st.exit(ExitReason::Left);
+        self.ctx.exit(ExitReason::Left);
     }
 }
 
 impl Phase {
-    /// The first gathering, once a ring id may be used and the network is there.
-    fn start(self, st: &mut Station, now: Mono) -> Phase {
+    /// Enters GATHER for the first time, once the reservation is durable and the interface has been
+    /// up.
+    fn start(self, ctx: &mut NodeContext, now: Mono) -> Phase {
         match self {
-            Phase::Starting(none) if st.has_begun && st.is_reserved() => {
-                st.timers.disarm(Timer::Reserve);
-                Gather::enter(st, now, *none, Lists::default(), Cause::InterfaceChange)
+            Phase::Starting(no_ring) if ctx.was_interface_up && ctx.has_reservation() => {
+                ctx.timers.disarm(Timer::Reservation);
+                Gather::enter(
+                    ctx,
+                    now,
+                    *no_ring,
+                    MembershipLists::default(),
+                    GatherCause::InterfaceChange,
+                )
             }
             other => other,
         }
     }
 
-    /// The last ring that stood and the lists, whatever the phase.
-    fn take_apart(self) -> Option<(History, Lists)> {
+    /// Returns the last installed ring and the lists with which GATHER would start, or `None` if
+    /// the protocol is not running.
+    fn into_gather_state(self) -> Option<(RingState, MembershipLists)> {
         match self {
-            Phase::Gather(gather) => Some((gather.old, gather.lists)),
-            Phase::Commit(commit) => Some((commit.old, commit.lists)),
-            Phase::Recovery(recovery) => Some((recovery.old, recovery.lists)),
+            Phase::Gather(gather) => Some((gather.old_ring, gather.lists)),
+            Phase::Commit(commit) => Some((commit.old_ring, commit.lists)),
+            Phase::Recovery(recovery) => Some((recovery.old_ring, recovery.lists)),
             Phase::Operational(operational) => {
-                let lists = Lists::of(&operational.ring.members);
+                let lists = MembershipLists::from_members(&operational.ring.members);
                 Some((operational.ring, lists))
             }
             Phase::Starting(_) | Phase::Stopped => None,
         }
     }
 
-    /// Gathers from any phase that has been in the network.
-    fn gather_again(self, st: &mut Station, now: Mono, cause: Cause) -> Phase {
+    /// Enters GATHER from COMMIT, RECOVERY or OPERATIONAL.
+    fn restart_gather(self, ctx: &mut NodeContext, now: Mono, cause: GatherCause) -> Phase {
         if matches!(self, Phase::Starting(_) | Phase::Stopped | Phase::Gather(_)) {
             return self;
         }
-        let Some((old, lists)) = self.take_apart() else { return Phase::Stopped };
-        Gather::enter(st, now, old, lists, cause)
+        let Some((old_ring, lists)) = self.into_gather_state() else { return Phase::Stopped };
+        Gather::enter(ctx, now, old_ring, lists, cause)
     }
 
-    fn timeout(self, st: &mut Station, now: Mono, timer: Timer) -> Phase {
+    fn on_timeout(self, ctx: &mut NodeContext, now: Mono, timer: Timer) -> Phase {
         match self {
-            Phase::Starting(_) if timer == Timer::Reserve => {
-                if !st.is_reserved() {
+            Phase::Starting(_) if timer == Timer::Reservation => {
+                if !ctx.has_reservation() {
                     let text = "Waiting for the ring ID to be written before joining the cluster. \
                                 Check the disk of the state directory";
-                    st.log(Level::Warning, text);
+                    ctx.log(Level::Warning, text);
                 }
                 self
             }
-            Phase::Gather(gather) => gather.timeout(st, now, timer),
-            Phase::Commit(commit) => commit.timeout(st, now, timer),
-            Phase::Recovery(recovery) => recovery.timeout(st, now, timer),
-            Phase::Operational(operational) => operational.timeout(st, now, timer),
+            Phase::Gather(gather) => gather.on_timeout(ctx, now, timer),
+            Phase::Commit(commit) => commit.on_timeout(ctx, now, timer),
+            Phase::Recovery(recovery) => recovery.on_timeout(ctx, now, timer),
+            Phase::Operational(operational) => operational.on_timeout(ctx, now, timer),
             Phase::Starting(_) | Phase::Stopped => self,
         }
     }
 
-    fn message(self, st: &mut Station, now: Mono, message: Message) -> Phase {
+    fn on_message(self, ctx: &mut NodeContext, now: Mono, message: Message) -> Phase {
         match message {
-            Message::Join(join) => self.join(st, now, &join),
+            Message::Join(join) => self.on_join(ctx, now, &join),
             Message::Token(token) => match self {
-                Phase::Operational(operational) => operational.token(st, now, token),
-                Phase::Recovery(recovery) => recovery.token(st, now, token),
+                Phase::Operational(operational) => operational.on_token(ctx, now, token),
+                Phase::Recovery(recovery) => recovery.on_token(ctx, now, token),
                 other => other,
             },
             Message::Mcast(mcast) => match self {
-                Phase::Operational(operational) => operational.mcast(st, now, mcast),
+                Phase::Operational(operational) => operational.on_mcast(ctx, now, mcast),
                 Phase::Recovery(mut recovery) => {
-                    recovery.mcast(st, mcast);
+                    recovery.on_mcast(ctx, mcast);
                     Phase::Recovery(recovery)
                 }
-                Phase::Gather(gather) => gather.mcast(st, now, mcast),
+                Phase::Gather(gather) => gather.on_mcast(ctx, now, mcast),
                 Phase::Commit(_) => {
-                    st.stats.rx_msg_dropped += 1;
+                    ctx.stats.rx_msg_dropped += 1;
                     self
                 }
                 Phase::Starting(_) | Phase::Stopped => self,
             },
             Message::MergeDetect(detect) => match self {
-                Phase::Operational(operational) => operational.merge_detect(st, now, &detect),
-                Phase::Gather(gather) if detect.ring != st.ring => {
-                    gather.foreign(st, now, detect.from, Cause::MergeWhileGathering)
-                }
+                Phase::Operational(operational) => operational.on_merge_detect(ctx, now, &detect),
+                Phase::Gather(gather) if detect.ring != ctx.ring_id => gather.on_foreign_message(
+                    ctx,
+                    now,
+                    detect.from,
+                    GatherCause::MergeWhileGathering,
+                ),
                 other => other,
             },
             Message::Commit(token) => match self {
-                Phase::Gather(gather) => gather.commit_token(st, now, token),
-                Phase::Commit(commit) => commit.commit_token(st, now, token),
+                Phase::Gather(gather) => gather.on_commit_token(ctx, now, token),
+                Phase::Commit(commit) => commit.on_commit_token(ctx, now, token),
                 Phase::Recovery(mut recovery) => {
-                    recovery.commit_token(st, now, &token);
+                    recovery.on_commit_token(ctx, now, &token);
                     Phase::Recovery(recovery)
                 }
                 other => other,
             },
             Message::HoldCancel(cancel) => match self {
-                Phase::Operational(phase) => phase.hold_cancelled(st, now, cancel.ring),
+                Phase::Operational(phase) => phase.on_hold_cancel(ctx, now, cancel.ring),
                 Phase::Recovery(mut phase) => {
-                    phase.circulation.hold_cancelled(st, now, cancel.ring);
+                    phase.circulation.on_hold_cancel(ctx, now, cancel.ring);
                     Phase::Recovery(phase)
                 }
                 phase => phase,
@@ -381,43 +402,44 @@ impl Phase {
         }
     }
 
-    fn join(self, st: &mut Station, now: Mono, join: &Join) -> Phase {
-        if join.leaving && st.said_goodbye.len() < MAX_NODES {
-            st.said_goodbye.extend(join.failed_list.last());
+    fn on_join(self, ctx: &mut NodeContext, now: Mono, join: &Join) -> Phase {
+        if join.leaving && ctx.leave_list.len() < MAX_NODES {
+            ctx.leave_list.extend(join.failed_list.last());
         }
-        if st.timers.deadline(Timer::Settle).is_some() && join.from != st.me {
-            st.stats.rx_msg_dropped += 1;
+        // [TOTEM-10] Joins that were queued during a pause are stale.
+        if ctx.timers.deadline(Timer::IgnoreJoins).is_some() && join.from != ctx.me {
+            ctx.stats.rx_msg_dropped += 1;
             return self;
         }
         if matches!(self, Phase::Starting(_) | Phase::Stopped) {
             return self;
         }
-        st.hear_of(join.ring_seq);
-        st.exclusions.on_join(st.me, join);
+        ctx.observe_ring_seq(join.ring_seq);
+        ctx.merge_backoff.on_join(ctx.me, join);
         match self {
-            Phase::Gather(gather) => gather.join(st, now, join),
-            Phase::Commit(commit) => commit.join(st, now, join),
-            Phase::Recovery(recovery) => recovery.join(st, now, join),
-            Phase::Operational(operational) => operational.join(st, now, join),
+            Phase::Gather(gather) => gather.on_join(ctx, now, join),
+            Phase::Commit(commit) => commit.on_join(ctx, now, join),
+            Phase::Recovery(recovery) => recovery.on_join(ctx, now, join),
+            Phase::Operational(operational) => operational.on_join(ctx, now, join),
             Phase::Starting(_) | Phase::Stopped => self,
         }
     }
 }
 
-/// Whether a message from the network can be meant: its sender is another node,
-/// and one to listen to.
-fn is_believable(st: &Station, message: &Message) -> bool {
+/// [TOTEM-2] Whether a message from the network names another node of the nodelist as its sender.
+/// Tokens and hold cancels are validated by their ring ID instead.
+fn has_valid_sender(ctx: &NodeContext, message: &Message) -> bool {
     let from = match message {
-        // Own ones come back when somebody else lacked them.
-        Message::Mcast(mcast) => return st.listens_to(mcast.from) || mcast.from == st.me,
+        // This node's own messages arrive when another member retransmits them.
+        Message::Mcast(mcast) => return ctx.is_in_nodelist(mcast.from) || mcast.from == ctx.me,
         Message::MergeDetect(detect) => detect.from,
         Message::Join(join) => join.from,
         Message::Token(_) | Message::Commit(_) | Message::HoldCancel(_) => return true,
     };
-    from != st.me && st.listens_to(from)
+    from != ctx.me && ctx.is_in_nodelist(from)
 }
 
-fn count(stats: &mut Stats, message: &Message) {
+fn count_received(stats: &mut Stats, message: &Message) {
     match message {
         Message::Token(_) => stats.orf_token_rx += 1,
         Message::Mcast(_) => stats.mcast_rx += 1,
@@ -438,25 +460,25 @@ impl Core for Totem {
         }
         let mono = now.mono;
         match input {
-            Input::Datagram(bytes) => self.datagram(mono, &bytes, false),
+            Input::Datagram(bytes) => self.on_datagram(mono, &bytes, false),
             Input::Submit { group, class, safe, bytes } => {
-                if let Err(why) = self.submit(now, (group, class, safe), bytes) {
-                    self.st.log(Level::Warning, format!("message not sent: {why}"));
+                if let Err(error) = self.submit(now, (group, class, safe), bytes) {
+                    self.ctx.log(Level::Warning, format!("message not sent: {error}"));
                 }
             }
             Input::SyncDone => {
-                self.st.lanes.sync_done();
-                self.st.assembler.syncing = false;
-                self.submitted(mono);
+                self.ctx.send_queues.sync_done();
+                self.ctx.assembler.is_syncing = false;
+                self.on_submit(mono);
             }
             Input::Persisted(id) => {
-                let request = self.st.reserve.persisted(id);
-                self.st.persist(request);
+                let request = self.ctx.reservation.on_persisted(id);
+                self.ctx.persist(request);
                 self.dispatch(mono, Phase::start);
             }
-            Input::PersistFailed { id, errno } => self.persist_failed(id, errno),
-            Input::Paused { ms } => self.paused(mono, ms),
-            Input::Interface { up } => self.interface(mono, up),
+            Input::PersistFailed { id, errno } => self.on_persist_failed(id, errno),
+            Input::Paused { ms } => self.on_pause(mono, ms),
+            Input::Interface { up } => self.on_interface_change(mono, up),
             Input::Reconfigure { timing, nodes } => self.reconfigure(*timing, nodes),
             Input::ForceGather => self.force_gather(mono),
             Input::Leave => self.leave(mono),
@@ -464,27 +486,27 @@ impl Core for Totem {
     }
 
     fn handle_timeout(&mut self, now: Now) {
-        let Some(timer) = self.st.timers.pop_due(now.mono) else { return };
+        let Some(timer) = self.ctx.timers.pop_due(now.mono) else { return };
         self.last_timer = Some(timer);
         match timer {
-            Timer::Deliver => self.st.resume(),
+            Timer::Deliver => self.ctx.resume_delivery(),
             Timer::Loopback => self.loop_back(now.mono),
-            Timer::Warning => self.warn(now.mono),
-            Timer::Settle => {}
-            _ => self.dispatch(now.mono, |phase, st, now| phase.timeout(st, now, timer)),
+            Timer::Warning => self.on_token_warning(now.mono),
+            Timer::IgnoreJoins => {}
+            _ => self.dispatch(now.mono, |phase, ctx, now| phase.on_timeout(ctx, now, timer)),
         }
     }
 
     fn poll_output(&mut self) -> Option<Output> {
-        self.st.out.pop()
+        self.ctx.out.pop()
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        self.st.timers.next()
+        self.ctx.timers.next()
     }
 
     fn pause_limit(&self) -> Option<std::time::Duration> {
-        Some(std::time::Duration::from_millis(u64::from(self.st.timing.token_ms) / 2))
+        Some(std::time::Duration::from_millis(u64::from(self.ctx.timing.token_ms) / 2))
     }
 }
 

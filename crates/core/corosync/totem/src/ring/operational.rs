@@ -1,4 +1,7 @@
-//! A standing ring: messages are sent, ordered and delivered.
+//! The OPERATIONAL state, in which an installed ring sends, orders and delivers messages.
+//!
+//! Unlike upstream, a node may keep the token for a short time, which is called *lingering*.
+//! [`LingerReason`] lists the cases.
 
 use std::time::Duration;
 
@@ -6,308 +9,345 @@ use sansio::Mono;
 use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 
-use super::circulation::{Circulation, Source, Visit};
-use super::gather::{Cause, Gather, Lists};
-use super::context::Upward;
+use super::circulation::{MessageSource, TokenCirculation, VisitOutcome};
+use super::context::OrderedEvent;
+use super::gather::{Gather, GatherCause, MembershipLists};
+use super::sort_queue::RingState;
 use super::streak::SendingStreak;
-use super::sort_queue::History;
-use super::{Phase, Station, Timer};
-use crate::message::{Join, Mcast, MergeDetect, OrfToken, Place};
+use super::{NodeContext, Phase, Timer};
+use crate::message::{Join, Mcast, McastHeader, MergeDetect, OrfToken};
 use crate::seq::earlier;
 
-/// The data of the phase.
 #[derive(Clone, Debug)]
 pub(crate) struct Operational {
-    pub(crate) ring: History,
-    pub(crate) circulation: Circulation,
-    /// The token, while it waits here.
-    lingering: Option<(OrfToken, For)>,
+    pub(crate) ring: RingState,
+    pub(crate) circulation: TokenCirculation,
+    /// The token while it lingers at this node. The `Linger` timer ends the wait.
+    lingering: Option<(OrfToken, LingerReason)>,
     streak: SendingStreak,
 }
 
-/// What a token waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum For {
-    /// More messages of who sends many here.
-    More,
-    /// Any message of anybody.
-    Anything,
-    /// The next message of a streak, until this time at most. The token has been used already.
-    Next(Mono),
+enum LingerReason {
+    /// [TOTEM-13] A busy local client is expected to submit more. The visit has not begun.
+    MoreMessages,
+    /// [TOTEM-14] The token rests until any member has something to send. The visit has not begun.
+    QuietRing,
+    /// [TOTEM-16] The token has been used, and waits for the next message of a streak. It must be
+    /// forwarded by this time.
+    Streak(Mono),
 }
 
-/// How long the token waits for more messages of somebody who sends many: a
-/// rotation costs all members about as much. A fraction of a millisecond is far
-/// below every timeout, and who sends one message at a time is not waited for.
+/// How long the token waits for a local client's next message. A rotation costs each member about
+/// as much, and it is far below every timeout. The token does not wait for a client that sends one
+/// message at a time, unless that has become a streak.
 const LINGER: Duration = Duration::from_micros(200);
 
-/// How long the token of a quiet ring rests at each rotation: nobody waits for it, as
-/// who has something to send says so; a member that does not, the reference's, waits no longer.
+/// How long the token of a quiet ring rests in each rotation. A Systole member with something to
+/// send ends the rest with a hold cancel. An upstream member does not, and waits at most this long.
 const REST: Duration = Duration::from_millis(1);
 
 /// How long a streak may keep the token in one visit.
-const STREAK_VISIT: Duration = Duration::from_millis(1);
+const MAX_STREAK_VISIT: Duration = Duration::from_millis(1);
 
-/// From this many members on, the token rests for [`REST`] times their number.
-const LARGE_RING: usize = 6;
+/// In a ring with at least this many members, the token rests for [`REST`] times their number.
+const LARGE_RING_MEMBERS: usize = 6;
 
-/// New messages come out of the queues of the services.
-struct Queues;
+/// Takes new messages from the send queues.
+struct QueuedFrames;
 
-impl Source for Queues {
-    fn backlog(&self, st: &Station) -> u32 {
-        st.lanes.backlog()
+impl MessageSource for QueuedFrames {
+    fn backlog(&self, ctx: &NodeContext) -> u32 {
+        ctx.send_queues.backlog()
     }
 
-    fn next(&mut self, st: &mut Station, ring: RingId, seq: u32) -> Option<Mcast> {
-        let frame = st.lanes.next_frame()?;
-        let number = st.number;
-        st.number = number.wrapping_add(1);
-        let place = Place { node: st.me, ring, seq, number, safe: frame.safe, encapsulated: false };
-        Some(Mcast::compose(&place, frame.body.len(), |raw| raw.extend_from_slice(&frame.body)))
+    fn next_message(&mut self, ctx: &mut NodeContext, ring: RingId, seq: u32) -> Option<Mcast> {
+        let frame = ctx.send_queues.next_frame()?;
+        let number = ctx.mcast_count;
+        ctx.mcast_count = number.wrapping_add(1);
+        let fields =
+            McastHeader { node: ctx.me, ring, seq, number, safe: frame.safe, encapsulated: false };
+        Some(Mcast::compose(&fields, frame.body.len(), |raw| raw.extend_from_slice(&frame.body)))
     }
 }
 
-/// Whether as much waits as may be sent in one visit.
-fn is_backlog_full(st: &Station) -> bool {
-    st.lanes.backlog() >= st.timing.max_messages
+/// Whether enough frames are queued to fill one visit.
+fn is_backlog_full(ctx: &NodeContext) -> bool {
+    ctx.send_queues.backlog() >= ctx.timing.max_messages
 }
 
 impl Operational {
-    pub(crate) fn enter(st: &mut Station, ring: History, mut circulation: Circulation) -> Phase {
-        circulation.is_large = ring.members.len() >= LARGE_RING;
-        st.stats.operational_entered += 1;
-        st.stats.continuous_gather = 0;
-        st.log(Level::Debug, "entering OPERATIONAL state");
+    pub(crate) fn enter(
+        ctx: &mut NodeContext,
+        ring: RingState,
+        mut circulation: TokenCirculation,
+    ) -> Phase {
+        circulation.is_large = ring.members.len() >= LARGE_RING_MEMBERS;
+        ctx.stats.operational_entered += 1;
+        ctx.stats.continuous_gather = 0;
+        ctx.log(Level::Debug, "entering OPERATIONAL state");
         let mut operational =
             Self { ring, circulation, lingering: None, streak: SendingStreak::default() };
-        operational.deliver(st);
+        // Members that installed the ring earlier may already have sent messages in it.
+        operational.deliver(ctx);
         Phase::Operational(Box::new(operational))
     }
 
-    fn gather(self, st: &mut Station, now: Mono, cause: Cause) -> Phase {
-        let lists = Lists::of(&self.ring.members);
-        Gather::enter(st, now, self.ring, lists, cause)
+    fn enter_gather(self, ctx: &mut NodeContext, now: Mono, cause: GatherCause) -> Phase {
+        let lists = MembershipLists::from_members(&self.ring.members);
+        Gather::enter(ctx, now, self.ring, lists, cause)
     }
 
-    /// Gathers with a node that is in another ring.
-    fn gather_with(self, st: &mut Station, now: Mono, from: Node, cause: Cause) -> Phase {
-        if st.exclusions.ignores(now, from) {
+    /// [TOTEM-11] Enters GATHER to merge with the ring of `from`, unless attempts to merge with
+    /// that node are paused [TOTEM-18].
+    fn merge_with(self, ctx: &mut NodeContext, now: Mono, from: Node, cause: GatherCause) -> Phase {
+        if ctx.merge_backoff.ignores(now, from) {
             return Phase::Operational(Box::new(self));
         }
-        let mut lists = Lists::of(&self.ring.members);
-        lists.procs.insert(from);
-        Gather::enter(st, now, self.ring, lists, cause)
+        let mut lists = MembershipLists::from_members(&self.ring.members);
+        lists.proc_list.insert(from);
+        Gather::enter(ctx, now, self.ring, lists, cause)
     }
 
-    pub(crate) fn timeout(mut self: Box<Self>, st: &mut Station, now: Mono, timer: Timer) -> Phase {
+    pub(crate) fn on_timeout(
+        mut self: Box<Self>,
+        ctx: &mut NodeContext,
+        now: Mono,
+        timer: Timer,
+    ) -> Phase {
         match timer {
             Timer::Token | Timer::Heartbeat => {
-                st.stats.operational_token_lost += 1;
-                let (token_ms, consensus_ms) = (st.timing.token_ms, st.timing.consensus_ms);
-                st.log(
+                ctx.stats.operational_token_lost += 1;
+                let (token_ms, consensus_ms) = (ctx.timing.token_ms, ctx.timing.consensus_ms);
+                ctx.log(
                     Level::Notice,
                     format!(
                         "A processor failed, forming new configuration: token timed out \
                          ({token_ms}ms), waiting {consensus_ms}ms for consensus."
                     ),
                 );
-                return self.gather(st, now, Cause::TokenLostInOperational);
+                return self.enter_gather(ctx, now, GatherCause::TokenLostInOperational);
             }
             Timer::Retransmit => {
-                self.circulation.send_last(st, now);
-                st.arm_retransmit(now);
+                self.circulation.resend_token(ctx, now);
+                ctx.arm_retransmit(now);
             }
-            Timer::Linger => return self.use_lingering(st, now),
-            Timer::Hold => self.circulation.send_last(st, now),
-            Timer::Merge => self.detect_others(st, now),
+            Timer::Linger => return self.end_linger(ctx, now),
+            Timer::Hold => self.circulation.resend_token(ctx, now),
+            Timer::Merge => self.send_merge_detect(ctx, now),
             _ => {}
         }
         Phase::Operational(self)
     }
 
-    fn detect_others(&self, st: &mut Station, now: Mono) {
-        if self.ring.id.rep == st.me && !st.exclusions.is_silent(now) {
-            st.stats.memb_merge_detect_tx += 1;
-            let detect = MergeDetect { from: st.me, ring: self.ring.id };
-            st.send_all(now, detect.encode());
+    /// Announces an idle ring to all nodes. Only the representative does this.
+    fn send_merge_detect(&self, ctx: &mut NodeContext, now: Mono) {
+        if self.ring.id.rep == ctx.me && !ctx.merge_backoff.is_silent(now) {
+            ctx.stats.memb_merge_detect_tx += 1;
+            let detect = MergeDetect { from: ctx.me, ring: self.ring.id };
+            ctx.send_all(now, detect.encode());
         }
     }
 
-    pub(crate) fn token(
+    pub(crate) fn on_token(
         mut self: Box<Self>,
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
         token: OrfToken,
     ) -> Phase {
-        if !self.circulation.accept(st, now, &token) {
+        if !self.circulation.accept(ctx, now, &token) {
             return Phase::Operational(self);
         }
-        // One that waits is replaced: it may be the same, and used twice two
-        // messages would get one sequence.
+        // Discard a token that is still lingering, because this one may be a duplicate of it. Using
+        // both would give two messages the same sequence number.
         self.lingering = None;
-        st.timers.disarm(Timer::Linger);
-        let expects_more = std::mem::take(&mut st.expects_more);
+        ctx.timers.disarm(Timer::Linger);
+        let expects_more = std::mem::take(&mut ctx.expects_more);
         if expects_more || !token.retransmits.is_empty() {
             self.streak.end();
         }
-        let (reason, time) = if expects_more && !is_backlog_full(st) && token.retransmits.is_empty()
-        {
-            (For::More, LINGER)
-        } else if self.circulation.may_rest(st, &token) {
-            (For::Anything, self.rest(st))
-        } else {
-            return self.use_token(st, now, token);
-        };
+        // The token never lingers while a member waits for a retransmission.
+        let (reason, time) =
+            if expects_more && !is_backlog_full(ctx) && token.retransmits.is_empty() {
+                (LingerReason::MoreMessages, LINGER)
+            } else if self.circulation.may_rest(ctx, &token) {
+                (LingerReason::QuietRing, self.rest_duration(ctx))
+            } else {
+                return self.use_token(ctx, now, token);
+            };
         self.lingering = Some((token, reason));
-        st.timers.arm(Timer::Linger, now + time);
+        ctx.timers.arm(Timer::Linger, now + time);
         Phase::Operational(self)
     }
 
     /// [TOTEM-14] The rest ends before the previous member would retransmit the token.
-    fn rest(&self, st: &Station) -> Duration {
+    fn rest_duration(&self, ctx: &NodeContext) -> Duration {
         let members = u32::try_from(self.ring.members.len()).unwrap_or(u32::MAX);
-        let longest = Duration::from_millis(st.timing.hold_ms.into());
+        let longest = Duration::from_millis(ctx.timing.hold_ms.into());
         if self.circulation.is_large { (REST * members).min(longest) } else { REST }
     }
 
-    /// Something is to be sent. The token is used if it is here and has waited for just
-    /// that; if it is not here, it shall come.
-    pub(crate) fn submitted(mut self: Box<Self>, st: &mut Station, now: Mono) -> Phase {
+    /// Reacts to a newly queued message: uses the token if it is lingering here, and otherwise
+    /// requests it. A token that is collecting messages waits until there are enough for a visit.
+    pub(crate) fn on_submit(mut self: Box<Self>, ctx: &mut NodeContext, now: Mono) -> Phase {
         match self.lingering {
-            Some((_, For::More)) if !is_backlog_full(st) => Phase::Operational(self),
-            Some((_, For::Next(until))) => self.continue_streak(st, now, until),
-            Some(_) => self.use_lingering(st, now),
+            Some((_, LingerReason::MoreMessages)) if !is_backlog_full(ctx) => {
+                Phase::Operational(self)
+            }
+            Some((_, LingerReason::Streak(until))) => self.continue_streak(ctx, now, until),
+            Some(_) => self.end_linger(ctx, now),
             None => {
-                self.circulation.hurry(st, now);
+                self.circulation.request_token(ctx, now);
                 Phase::Operational(self)
             }
         }
     }
 
-    /// Somebody has something to send.
-    pub(crate) fn hold_cancelled(
+    /// Handles a hold cancel, which also ends a rest.
+    pub(crate) fn on_hold_cancel(
         mut self: Box<Self>,
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
         ring: RingId,
     ) -> Phase {
-        self.circulation.hold_cancelled(st, now, ring);
+        self.circulation.on_hold_cancel(ctx, now, ring);
         match self.lingering {
-            Some((_, For::Anything)) if ring == self.ring.id => self.use_lingering(st, now),
+            Some((_, LingerReason::QuietRing)) if ring == self.ring.id => self.end_linger(ctx, now),
             _ => Phase::Operational(self),
         }
     }
 
-    /// [TOTEM-16] Sends without a rotation of the token.
-    fn continue_streak(mut self: Box<Self>, st: &mut Station, now: Mono, until: Mono) -> Phase {
+    /// [TOTEM-16] Sends more messages without a rotation of the token.
+    fn continue_streak(
+        mut self: Box<Self>,
+        ctx: &mut NodeContext,
+        now: Mono,
+        until: Mono,
+    ) -> Phase {
         let Some((token, _)) = &mut self.lingering else { return Phase::Operational(self) };
         let seq = token.seq;
-        let has_room =
-            self.circulation.send_more(st, now, token, &mut self.ring.window, &mut Queues);
+        let has_room = self.circulation.send_more(
+            ctx,
+            now,
+            token,
+            &mut self.ring.sort_queue,
+            &mut QueuedFrames,
+        );
         let continues = self.streak.on_sent(now, seq, token.seq) && has_room;
-        self.deliver(st);
+        self.deliver(ctx);
         if !continues {
-            return self.use_lingering(st, now);
+            return self.end_linger(ctx, now);
         }
-        st.timers.arm(Timer::Linger, until);
+        ctx.timers.arm(Timer::Linger, until);
         Phase::Operational(self)
     }
 
-    fn use_lingering(mut self: Box<Self>, st: &mut Station, now: Mono) -> Phase {
-        st.timers.disarm(Timer::Linger);
+    /// Performs the postponed visit, or forwards the token if its visit has already taken place.
+    fn end_linger(mut self: Box<Self>, ctx: &mut NodeContext, now: Mono) -> Phase {
+        ctx.timers.disarm(Timer::Linger);
         match self.lingering.take() {
-            Some((token, For::Next(_))) => {
-                self.circulation.pass(st, now, &token);
+            Some((token, LingerReason::Streak(_))) => {
+                self.circulation.forward_token(ctx, now, &token);
                 Phase::Operational(self)
             }
-            Some((token, _)) => self.use_token(st, now, token),
+            Some((token, _)) => self.use_token(ctx, now, token),
             None => Phase::Operational(self),
         }
     }
 
-    fn use_token(mut self: Box<Self>, st: &mut Station, now: Mono, token: OrfToken) -> Phase {
-        self.settle_safe(token.aru);
-        let (seq, ring) = (token.seq, (&self.ring.members, &mut self.ring.window));
-        match self.circulation.visit(st, now, token, ring, &mut Queues) {
-            Visit::GoesOn(token) if self.streak.on_sent(now, seq, token.seq) => {
-                self.lingering = Some((token, For::Next(now + STREAK_VISIT)));
-                st.timers.arm(Timer::Linger, now + LINGER);
-                self.deliver(st);
+    fn use_token(mut self: Box<Self>, ctx: &mut NodeContext, now: Mono, token: OrfToken) -> Phase {
+        // This must precede the visit, which overwrites `last_aru` and changes the token's aru.
+        self.advance_safe(token.aru);
+        let (seq, ring) = (token.seq, (&self.ring.members, &mut self.ring.sort_queue));
+        match self.circulation.visit(ctx, now, token, ring, &mut QueuedFrames) {
+            VisitOutcome::Forward(token) if self.streak.on_sent(now, seq, token.seq) => {
+                self.lingering = Some((token, LingerReason::Streak(now + MAX_STREAK_VISIT)));
+                ctx.timers.arm(Timer::Linger, now + LINGER);
+                self.deliver(ctx);
             }
-            Visit::GoesOn(token) => {
-                // Passing it on before delivery keeps the ring fast.
-                self.circulation.pass(st, now, &token);
-                self.deliver(st);
+            VisitOutcome::Forward(token) => {
+                // Forward the token first, so that the next member does not wait for local
+                // delivery.
+                self.circulation.forward_token(ctx, now, &token);
+                self.deliver(ctx);
             }
-            Visit::Refused => {}
-            Visit::FailedToReceive => {
-                let lists = Lists::of(&self.ring.members);
-                return Gather::failed_to_receive(st, now, self.ring, lists);
+            VisitOutcome::InvalidToken => {}
+            VisitOutcome::FailedToReceive => {
+                let lists = MembershipLists::from_members(&self.ring.members);
+                return Gather::failed_to_receive(ctx, now, self.ring, lists);
             }
         }
         Phase::Operational(self)
     }
 
-    /// [TOTEM-5] What the token said at two visits everybody has: in between it
-    /// was with every member, and each lowers it to what it has. That much
-    /// nobody will ask for again.
-    fn settle_safe(&mut self, aru: u32) {
+    /// [TOTEM-5] Advances the safe sequence number, and releases the messages that are both safe
+    /// and delivered.
+    fn advance_safe(&mut self, aru: u32) {
         let weak = sansio::mutant::active("TOTEM-5/weaken");
         let both = if weak { aru } else { earlier(aru, self.circulation.last_aru) };
-        let safe = earlier(both, self.ring.window.aru);
-        if crate::seq::before(self.ring.safe, safe) {
-            self.ring.safe = safe;
+        let safe = earlier(both, self.ring.sort_queue.aru);
+        if crate::seq::before(self.ring.safe_seq, safe) {
+            self.ring.safe_seq = safe;
         }
-        self.ring.window.release_to(earlier(self.ring.safe, self.ring.delivered));
+        self.ring.sort_queue.release_to(earlier(self.ring.safe_seq, self.ring.delivered));
     }
 
-    fn deliver(&mut self, st: &mut Station) {
+    fn deliver(&mut self, ctx: &mut NodeContext) {
         while let Some(mcast) = self.ring.next_in_order() {
-            st.hand_up(Upward::Message(mcast));
+            ctx.deliver_event(OrderedEvent::Message(mcast));
         }
     }
 
-    pub(crate) fn mcast(mut self: Box<Self>, st: &mut Station, now: Mono, mcast: Mcast) -> Phase {
+    pub(crate) fn on_mcast(
+        mut self: Box<Self>,
+        ctx: &mut NodeContext,
+        now: Mono,
+        mcast: Mcast,
+    ) -> Phase {
         if mcast.ring != self.ring.id {
-            if mcast.from == st.me || self.is_stale(mcast.from, mcast.ring) {
-                st.stats.rx_msg_dropped += 1;
+            // A member's message from an earlier ring is late or duplicated. Any other sender is in
+            // another ring [TOTEM-11].
+            if mcast.from == ctx.me || self.is_stale(mcast.from, mcast.ring) {
+                ctx.stats.rx_msg_dropped += 1;
                 return Phase::Operational(self);
             }
-            return self.gather_with(st, now, mcast.from, Cause::ForeignMessage);
+            return self.merge_with(ctx, now, mcast.from, GatherCause::ForeignMessage);
         }
+        // An encapsulated message is a late retransmission from the recovery of this ring.
         if !mcast.encapsulated && self.ring.insert(mcast) {
-            self.deliver(st);
+            self.deliver(ctx);
         }
         Phase::Operational(self)
     }
 
-    pub(crate) fn merge_detect(
+    pub(crate) fn on_merge_detect(
         self: Box<Self>,
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
         detect: &MergeDetect,
     ) -> Phase {
         if detect.ring == self.ring.id || self.is_stale(detect.from, detect.ring) {
             return Phase::Operational(self);
         }
-        self.gather_with(st, now, detect.from, Cause::Merge)
+        self.merge_with(ctx, now, detect.from, GatherCause::Merge)
     }
 
-    /// Whether a member sent this before it came into this ring: late or
-    /// repeated, and no sign of another ring.
+    /// Whether a current member sent this message in an earlier ring. It is then late or
+    /// duplicated, and no evidence of another ring.
     fn is_stale(&self, from: Node, ring: RingId) -> bool {
         self.ring.members.contains(&from) && ring.seq < self.ring.id.seq
     }
 
-    /// A node gathers. Who takes this node for failed forms a ring without it,
-    /// and finds this one later by merge detection.
-    pub(crate) fn join(self: Box<Self>, st: &mut Station, now: Mono, join: &Join) -> Phase {
-        let late = self.ring.members.contains(&join.from) && join.ring_seq < self.ring.id.seq;
-        if join.failed_list.contains(&st.me) || late {
+    /// Enters GATHER because another node is gathering.
+    ///
+    /// A member's join from before this ring is ignored. So is a join that has this node in its
+    /// failed list: the sender forms a ring without this node, and merge detection finds it later.
+    pub(crate) fn on_join(self: Box<Self>, ctx: &mut NodeContext, now: Mono, join: &Join) -> Phase {
+        let is_stale = self.ring.members.contains(&join.from) && join.ring_seq < self.ring.id.seq;
+        if join.failed_list.contains(&ctx.me) || is_stale {
             return Phase::Operational(self);
         }
-        let lists = Lists::of(&self.ring.members);
-        Gather::enter_on_join(st, now, self.ring, lists, join, Cause::JoinInOperational)
+        let lists = MembershipLists::from_members(&self.ring.members);
+        Gather::enter_on_join(ctx, now, self.ring, lists, join, GatherCause::JoinInOperational)
     }
 }

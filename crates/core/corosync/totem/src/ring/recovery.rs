@@ -1,5 +1,9 @@
-//! Recovery: the new ring's token goes round, and the nodes that come from the
-//! same old ring give each other what they have of it. Then all install it.
+//! The RECOVERY state, which provides extended virtual synchrony [TOTEM-6].
+//!
+//! The *transitional members* are the nodes that move together from the same old ring to the new
+//! one. While the new ring's token circulates, they exchange the messages of the old ring that any
+//! of them lacks, each encapsulated in a message of the new ring. When every member has received
+//! all of these, each node delivers the rest of its old ring and installs the new one.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -9,90 +13,99 @@ use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 
-use super::circulation::{Circulation, Source, Visit};
+use super::circulation::{MessageSource, TokenCirculation, VisitOutcome};
 use super::commit::Commit;
-use super::gather::{Cause, Gather, Lists};
+use super::context::OrderedEvent;
+use super::gather::{Gather, GatherCause, MembershipLists};
 use super::operational::Operational;
-use super::context::Upward;
-use super::sort_queue::{History, Window};
-use super::{Phase, Station, Timer};
-use crate::message::{CommitEntry, CommitToken, Join, MCAST_LEN, Mcast, OrfToken, Place};
+use super::sort_queue::{RingState, SortQueue};
+use super::{NodeContext, Phase, Timer};
+use crate::message::{CommitEntry, CommitToken, Join, MCAST_LEN, Mcast, McastHeader, OrfToken};
 use crate::seq::{before, before_or_at, earlier};
 
-/// The data of the phase.
 #[derive(Clone, Debug)]
 pub(crate) struct Recovery {
-    pub(crate) old: History,
-    pub(crate) lists: Lists,
+    /// The last ring that this node installed.
+    pub(crate) old_ring: RingState,
+    /// The lists on which consensus was reached. GATHER resumes with them if recovery fails.
+    pub(crate) lists: MembershipLists,
     pub(crate) members: BTreeSet<Node>,
-    /// Who comes along from the old ring.
-    together: BTreeSet<Node>,
-    /// The new ring's messages: those of the old ring, wrapped.
-    window: Window,
-    /// What this node has still to send.
-    queue: Wrapped,
-    pub(crate) circulation: Circulation,
-    /// Whether the first token has been sent (by the representative).
-    started: bool,
-    /// Whether this node has raised the token's retransmission flag.
+    /// The members that come from this node's old ring, including this node. It is empty if this
+    /// node has not been in a ring yet.
+    transitional_members: BTreeSet<Node>,
+    /// The messages of the new ring, most of which encapsulate messages of old rings.
+    sort_queue: SortQueue,
+    to_send: RecoveryQueue,
+    pub(crate) circulation: TokenCirculation,
+    /// Whether this node, as the representative, has created the regular token.
+    has_sent_first_token: bool,
+    /// Whether this node has set the token's `retrans_flg`, and so is the one to clear it.
     raised_flag: bool,
-    /// Visits at which nobody had anything to send.
+    /// The number of consecutive visits at which `retrans_flg` was clear.
     quiet_visits: u32,
-    /// The last sequence that recovery used.
+    /// The sequence number of the last message of the recovery.
     install_seq: u32,
-    /// Visits at which everybody had everything.
+    /// The number of consecutive visits at which the token's aru had reached `install_seq`.
     complete_visits: u32,
 }
 
-/// Messages of the old ring, each to be wrapped in one of the new.
+/// The encoded messages of the old ring that this node has yet to encapsulate and send.
 #[derive(Clone, Debug, Default)]
-struct Wrapped(VecDeque<Bytes>);
+struct RecoveryQueue(VecDeque<Bytes>);
 
-impl Source for Wrapped {
-    fn backlog(&self, _: &Station) -> u32 {
+impl MessageSource for RecoveryQueue {
+    fn backlog(&self, _: &NodeContext) -> u32 {
         u32::try_from(self.0.len()).unwrap_or(u32::MAX)
     }
 
-    fn next(&mut self, st: &mut Station, ring: RingId, seq: u32) -> Option<Mcast> {
-        let old = self.0.pop_front()?;
-        let number = st.number;
-        st.number = number.wrapping_add(1);
-        let place = Place { node: st.me, ring, seq, number, safe: false, encapsulated: true };
-        Some(Mcast::compose(&place, old.len(), |raw| raw.extend_from_slice(&old)))
+    fn next_message(&mut self, ctx: &mut NodeContext, ring: RingId, seq: u32) -> Option<Mcast> {
+        let inner = self.0.pop_front()?;
+        let number = ctx.mcast_count;
+        ctx.mcast_count = number.wrapping_add(1);
+        let fields =
+            McastHeader { node: ctx.me, ring, seq, number, safe: false, encapsulated: true };
+        Some(Mcast::compose(&fields, inner.len(), |raw| raw.extend_from_slice(&inner)))
     }
 }
 
 impl Recovery {
-    /// Passes the complete commit token on and gets ready for the first token.
-    pub(crate) fn enter(st: &mut Station, now: Mono, commit: Commit, token: CommitToken) -> Phase {
-        let Commit { old, lists, members, next, .. } = commit;
-        let mut onward = token;
-        onward.token_seq = onward.token_seq.wrapping_add(1);
-        let sent = onward.encode(st.me, next);
-        st.stats.memb_commit_token_tx += 1;
-        st.send_node(now, next, sent.clone());
+    /// Forwards the completed commit token on its second rotation, and works out from its entries
+    /// which messages this node must send.
+    pub(crate) fn enter(
+        ctx: &mut NodeContext,
+        now: Mono,
+        commit: Commit,
+        token: CommitToken,
+    ) -> Phase {
+        let Commit { old_ring, lists, members, successor, .. } = commit;
+        let mut forwarded = token;
+        forwarded.token_seq = forwarded.token_seq.wrapping_add(1);
+        let last_sent_token = forwarded.encode(ctx.me, successor);
+        ctx.stats.memb_commit_token_tx += 1;
+        ctx.send_node(now, successor, last_sent_token.clone());
         let entries: Vec<(Node, CommitEntry)> =
-            members.iter().copied().zip(onward.entries).collect();
-        let old_members = &old.members;
-        let together = entries
+            members.iter().copied().zip(forwarded.entries).collect();
+        let old_members = &old_ring.members;
+        let transitional_members = entries
             .iter()
-            .filter(|(node, entry)| entry.ring == old.id && old_members.contains(node));
-        let (together, theirs): (BTreeSet<Node>, Vec<CommitEntry>) = together.copied().unzip();
-        let queue = to_recover(st.me, &old, &theirs);
-        st.arm_token(now);
-        st.arm_retransmit(now);
-        st.stats.recovery_entered += 1;
-        let text = format!("entering RECOVERY state with {} old messages", queue.0.len());
-        st.log(Level::Debug, text);
+            .filter(|(node, entry)| entry.ring == old_ring.id && old_members.contains(node));
+        let (transitional_members, transitional_entries): (BTreeSet<Node>, Vec<CommitEntry>) =
+            transitional_members.copied().unzip();
+        let to_send = messages_to_recover(ctx.me, &old_ring, &transitional_entries);
+        ctx.arm_token(now);
+        ctx.arm_retransmit(now);
+        ctx.stats.recovery_entered += 1;
+        let text = format!("entering RECOVERY state with {} old messages", to_send.0.len());
+        ctx.log(Level::Debug, text);
         Phase::Recovery(Box::new(Self {
-            old,
+            old_ring,
             lists,
             members: members.into_iter().collect(),
-            together,
-            window: Window::default(),
-            queue,
-            circulation: Circulation::new(st.ring, next, sent),
-            started: false,
+            transitional_members,
+            sort_queue: SortQueue::default(),
+            to_send,
+            circulation: TokenCirculation::new(ctx.ring_id, successor, last_sent_token),
+            has_sent_first_token: false,
             raised_flag: false,
             quiet_visits: 0,
             install_seq: 0,
@@ -100,79 +113,113 @@ impl Recovery {
         }))
     }
 
-    /// The commit token is back a second time: everybody is in recovery.
-    pub(crate) fn commit_token(&mut self, st: &mut Station, now: Mono, token: &CommitToken) {
-        let complete = token.filled == token.members.len();
-        if token.ring != st.ring || st.ring.rep != st.me || self.started || !complete {
+    /// Starts the regular token when the commit token returns to the representative for the second
+    /// time, which shows that all members are in RECOVERY.
+    pub(crate) fn on_commit_token(
+        &mut self,
+        ctx: &mut NodeContext,
+        now: Mono,
+        token: &CommitToken,
+    ) {
+        let is_complete = token.filled == token.members.len();
+        if token.ring != ctx.ring_id
+            || ctx.ring_id.rep != ctx.me
+            || self.has_sent_first_token
+            || !is_complete
+        {
             return;
         }
-        self.started = true;
-        self.raised_flag = !self.queue.0.is_empty();
-        self.circulation.start(st, now, self.raised_flag);
+        self.has_sent_first_token = true;
+        self.raised_flag = !self.to_send.0.is_empty();
+        self.circulation.start(ctx, now, self.raised_flag);
     }
 
-    pub(crate) fn timeout(mut self: Box<Self>, st: &mut Station, now: Mono, timer: Timer) -> Phase {
+    pub(crate) fn on_timeout(
+        mut self: Box<Self>,
+        ctx: &mut NodeContext,
+        now: Mono,
+        timer: Timer,
+    ) -> Phase {
         match timer {
             Timer::Token | Timer::Heartbeat => {
-                st.stats.recovery_token_lost += 1;
-                return Gather::enter(st, now, self.old, self.lists, Cause::TokenLostInRecovery);
+                ctx.stats.recovery_token_lost += 1;
+                return Gather::enter(
+                    ctx,
+                    now,
+                    self.old_ring,
+                    self.lists,
+                    GatherCause::TokenLostInRecovery,
+                );
             }
             Timer::Retransmit => {
-                self.circulation.send_last(st, now);
-                st.arm_retransmit(now);
+                self.circulation.resend_token(ctx, now);
+                ctx.arm_retransmit(now);
             }
-            Timer::Hold => self.circulation.send_last(st, now),
+            Timer::Hold => self.circulation.resend_token(ctx, now),
             _ => {}
         }
         Phase::Recovery(self)
     }
 
-    /// A member that gathers again will not take part.
-    pub(crate) fn join(self: Box<Self>, st: &mut Station, now: Mono, join: &Join) -> Phase {
-        if !self.members.contains(&join.from) || join.ring_seq < st.ring.seq {
+    /// Returns to GATHER if a member has started to gather since it committed to the new ring.
+    pub(crate) fn on_join(self: Box<Self>, ctx: &mut NodeContext, now: Mono, join: &Join) -> Phase {
+        if !self.members.contains(&join.from) || join.ring_seq < ctx.ring_id.seq {
             return Phase::Recovery(self);
         }
-        st.stats.recovery_token_lost += 1;
-        Gather::enter_on_join(st, now, self.old, self.lists, join, Cause::JoinInRecovery)
+        ctx.stats.recovery_token_lost += 1;
+        Gather::enter_on_join(
+            ctx,
+            now,
+            self.old_ring,
+            self.lists,
+            join,
+            GatherCause::JoinInRecovery,
+        )
     }
 
-    /// A message of the new ring: one of the old wrapped, or already one of its
-    /// own, from a member that has installed it earlier. Both count from one.
-    pub(crate) fn mcast(&mut self, st: &mut Station, mcast: Mcast) {
-        if mcast.ring == st.ring && self.members.contains(&mcast.sender) {
-            self.window.insert(mcast);
+    /// Stores a message of the new ring. It either encapsulates a message of an old ring, or comes
+    /// from a member that has already installed the new one. Both kinds share one series of
+    /// sequence numbers, which starts at 1.
+    pub(crate) fn on_mcast(&mut self, ctx: &mut NodeContext, mcast: Mcast) {
+        if mcast.ring == ctx.ring_id && self.members.contains(&mcast.sender) {
+            self.sort_queue.insert(mcast);
         } else {
-            st.stats.rx_msg_dropped += 1;
+            ctx.stats.rx_msg_dropped += 1;
         }
     }
 
-    pub(crate) fn token(
+    pub(crate) fn on_token(
         mut self: Box<Self>,
-        st: &mut Station,
+        ctx: &mut NodeContext,
         now: Mono,
         token: OrfToken,
     ) -> Phase {
-        if !self.circulation.accept(st, now, &token) {
+        if !self.circulation.accept(ctx, now, &token) {
             return Phase::Recovery(self);
         }
-        let ring = (&self.members, &mut self.window);
-        let mut token = match self.circulation.visit(st, now, token, ring, &mut self.queue) {
-            Visit::GoesOn(token) => token,
-            Visit::Refused => return Phase::Recovery(self),
-            Visit::FailedToReceive => {
-                return Gather::failed_to_receive(st, now, self.old, self.lists);
+        let ring = (&self.members, &mut self.sort_queue);
+        let mut token = match self.circulation.visit(ctx, now, token, ring, &mut self.to_send) {
+            VisitOutcome::Forward(token) => token,
+            VisitOutcome::InvalidToken => return Phase::Recovery(self),
+            VisitOutcome::FailedToReceive => {
+                return Gather::failed_to_receive(ctx, now, self.old_ring, self.lists);
             }
         };
-        let done = self.is_complete(&mut token);
-        self.circulation.pass(st, now, &token);
-        if done { self.install(st, now) } else { Phase::Recovery(self) }
+        let is_complete = self.track_completion(&mut token);
+        // The token is forwarded even if recovery is complete, because it is the new ring's token.
+        self.circulation.forward_token(ctx, now, &token);
+        if is_complete { self.install(ctx, now) } else { Phase::Recovery(self) }
     }
 
-    /// Counts the rotations that show that nobody has anything to send, and
-    /// then those that show that everybody has everything: two of each, as one
-    /// may have begun before the last message was sent.
-    fn is_complete(&mut self, token: &mut OrfToken) -> bool {
-        if !self.queue.0.is_empty() {
+    /// Updates the token's `retrans_flg`, and returns whether recovery is complete.
+    ///
+    /// Two visits must show that no member has anything left to send, and then two must show that
+    /// every member has received everything. One visit is not enough in either case, because its
+    /// rotation may have begun before the last message was sent.
+    fn track_completion(&mut self, token: &mut OrfToken) -> bool {
+        // The flag is set while any member has messages to send. The node that set it clears it,
+        // and the next member that still has messages sets it again.
+        if !self.to_send.0.is_empty() {
             self.raised_flag |= !token.retrans_flg;
             token.retrans_flg = true;
         } else if token.retrans_flg && self.raised_flag {
@@ -181,111 +228,147 @@ impl Recovery {
         }
         self.quiet_visits = if token.retrans_flg { 0 } else { self.quiet_visits + 1 };
         if self.quiet_visits == 2 {
+            // The flag has stayed clear for a whole rotation, so no recovery message can follow.
             self.install_seq = token.seq;
         }
-        let complete = self.quiet_visits >= 3 && before_or_at(self.install_seq, token.aru);
-        self.complete_visits = if complete { self.complete_visits + 1 } else { 0 };
+        let is_complete = self.quiet_visits >= 3 && before_or_at(self.install_seq, token.aru);
+        self.complete_visits = if is_complete { self.complete_visits + 1 } else { 0 };
         self.complete_visits == 2
     }
 
-    /// Delivers what is left of the old ring, around the transitional
-    /// configuration, and then the new one.
-    fn install(self: Box<Self>, st: &mut Station, now: Mono) -> Phase {
-        let mut excluded = &self.lists.procs - &self.members;
-        excluded.retain(|node| self.members == self.old.members && !st.said_goodbye.contains(node));
-        st.note_exclusions(now, excluded);
-        let Self { mut old, members, together, mut window, mut circulation, install_seq, .. } =
-            *self;
-        unwrap_into(st, &window, install_seq, &mut old);
-        while let Some(mcast) = old.next_in_order() {
-            st.hand_up(Upward::Message(mcast));
+    /// [TOTEM-6] Delivers the rest of the old ring, with the transitional configuration in between,
+    /// and then the new regular configuration. The spec lists these five steps.
+    fn install(self: Box<Self>, ctx: &mut NodeContext, now: Mono) -> Phase {
+        // [TOTEM-18] If the members are unchanged, every other node in the proc list has tried and
+        // failed to join, unless it has left cleanly.
+        let mut excluded = &self.lists.proc_list - &self.members;
+        excluded
+            .retain(|node| self.members == self.old_ring.members && !ctx.leave_list.contains(node));
+        ctx.record_exclusions(now, excluded);
+        let Self {
+            mut old_ring,
+            members,
+            transitional_members,
+            mut sort_queue,
+            mut circulation,
+            install_seq,
+            ..
+        } = *self;
+        decapsulate_into(ctx, &sort_queue, install_seq, &mut old_ring);
+        // Step 1: the messages for which the old ring's guarantees hold. These end at the first
+        // gap, or at the first safe message that is not known to have reached all old members.
+        while let Some(mcast) = old_ring.next_in_order() {
+            ctx.deliver_event(OrderedEvent::Message(mcast));
         }
-        let left: BTreeSet<Node> = old.members.difference(&together).copied().collect();
-        let joined: BTreeSet<Node> = members.difference(&together).copied().collect();
-        st.hand_up(Upward::Configuration(Configuration {
+        // Step 2: the transitional configuration.
+        let left: BTreeSet<Node> =
+            old_ring.members.difference(&transitional_members).copied().collect();
+        let joined: BTreeSet<Node> = members.difference(&transitional_members).copied().collect();
+        ctx.deliver_event(OrderedEvent::Configuration(Configuration {
             kind: ConfigurationKind::Transitional,
-            ring: old.id,
-            members: together.clone(),
+            ring: old_ring.id,
+            members: transitional_members.clone(),
             left: left.clone(),
             joined: BTreeSet::new(),
         }));
-        // A safe message that waited is with all who are left: up to the first
-        // gap they have the same, whoever sent it. Behind it only of each other.
-        old.safe = old.window.high;
-        while let Some(mcast) = old.next_in_order() {
-            st.hand_up(Upward::Message(mcast));
+        // Step 3: the remaining messages up to the gap, from any sender. All transitional members
+        // have them now, so they are safe in the transitional configuration.
+        old_ring.safe_seq = old_ring.sort_queue.high_seq;
+        while let Some(mcast) = old_ring.next_in_order() {
+            ctx.deliver_event(OrderedEvent::Message(mcast));
         }
-        while let Some(mcast) = old.next_of(&together) {
-            st.hand_up(Upward::Message(mcast));
+        // Step 4: after the gap, only the messages of transitional members. A message of a departed
+        // node could depend on one that is missing.
+        while let Some(mcast) = old_ring.next_after_gap(&transitional_members) {
+            ctx.deliver_event(OrderedEvent::Message(mcast));
         }
-        st.hand_up(Upward::Configuration(Configuration {
+        // Step 5: the regular configuration.
+        ctx.deliver_event(OrderedEvent::Configuration(Configuration {
             kind: ConfigurationKind::Regular,
-            ring: st.ring,
+            ring: ctx.ring_id,
             members: members.clone(),
             left: BTreeSet::new(),
             joined: joined.clone(),
         }));
-        announce(st, &joined, &left);
-        window.release_to(install_seq);
+        log_new_membership(ctx, &joined, &left);
+        // The new ring starts after the recovery messages, which every member has received.
+        sort_queue.release_to(install_seq);
         circulation.last_aru = install_seq;
-        let (id, delivered) = (st.ring, install_seq);
+        let (id, delivered) = (ctx.ring_id, install_seq);
         Operational::enter(
-            st,
-            History { id, members, window, delivered, safe: install_seq },
+            ctx,
+            RingState { id, members, sort_queue, delivered, safe_seq: install_seq },
             circulation,
         )
     }
 }
 
-/// [TOTEM-6] What this node has of the old ring and one of those who come along
-/// may lack.
-fn to_recover(me: Node, old: &History, theirs: &[CommitEntry]) -> Wrapped {
-    if theirs.iter().all(|entry| entry.received) || sansio::mutant::active("TOTEM-6/remove") {
-        return Wrapped::default();
+/// [TOTEM-6] The messages of the old ring that this node has and that a transitional member may
+/// lack: all those above the lowest aru in their commit token entries.
+fn messages_to_recover(
+    me: Node,
+    old_ring: &RingState,
+    transitional_entries: &[CommitEntry],
+) -> RecoveryQueue {
+    if transitional_entries.iter().all(|entry| entry.received)
+        || sansio::mutant::active("TOTEM-6/remove")
+    {
+        return RecoveryQueue::default();
     }
-    let window = &old.window;
-    let low = theirs.iter().fold(window.high, |low, entry| earlier(low, entry.aru));
-    // Nobody lacks what was let go: an entry that says so is not believed.
-    let mut seq = if before(low, window.released()) { window.released() } else { low };
-    let mut queue = VecDeque::new();
-    while before(seq, window.high) {
+    let sort_queue = &old_ring.sort_queue;
+    let low_aru = transitional_entries
+        .iter()
+        .fold(sort_queue.high_seq, |low_aru, entry| earlier(low_aru, entry.aru));
+    // Every member had the messages that this node has released, so a lower aru is false.
+    let mut seq =
+        if before(low_aru, sort_queue.released()) { sort_queue.released() } else { low_aru };
+    let mut to_send = VecDeque::new();
+    while before(seq, sort_queue.high_seq) {
         seq = seq.wrapping_add(1);
-        let message = window.message(seq);
+        let message = sort_queue.get(seq);
         let own_only = sansio::mutant::active("TOTEM-6/weaken");
-        queue.extend(message.filter(|m| !own_only || m.from == me).map(|m| m.raw.clone()));
+        to_send.extend(message.filter(|m| !own_only || m.from == me).map(|m| m.raw.clone()));
     }
-    Wrapped(queue)
+    RecoveryQueue(to_send)
 }
 
-/// Takes what came wrapped into the old ring's window.
-fn unwrap_into(st: &mut Station, new: &Window, install_seq: u32, old: &mut History) {
-    let end = earlier(new.aru, install_seq);
+/// Extracts the encapsulated messages, and stores those of this node's old ring in its sort queue.
+/// The others belong to the old rings of other members.
+fn decapsulate_into(
+    ctx: &mut NodeContext,
+    new_queue: &SortQueue,
+    install_seq: u32,
+    old_ring: &mut RingState,
+) {
+    let end = earlier(new_queue.aru, install_seq);
     let mut seq = 0;
     while before(seq, end) {
         seq += 1;
-        let Some(outer) = new.message(seq).filter(|outer| outer.encapsulated) else { continue };
+        let Some(outer) = new_queue.get(seq).filter(|outer| outer.encapsulated) else { continue };
         match Mcast::decode(&outer.raw.slice(MCAST_LEN..)) {
-            Ok(inner) if inner.ring == old.id && !old.members.is_empty() => {
-                old.insert(inner);
+            Ok(inner) if inner.ring == old_ring.id && !old_ring.members.is_empty() => {
+                old_ring.insert(inner);
             }
             Ok(_) => {}
-            Err(why) => st.drop_message(format_args!("recovered message: {why}")),
+            Err(error) => ctx.drop_message(format_args!("recovered message: {error}")),
         }
     }
 }
 
-fn announce(st: &mut Station, joined: &BTreeSet<Node>, left: &BTreeSet<Node>) {
+/// Logs the new membership in upstream's format, and the nodes that left without a leave message.
+fn log_new_membership(ctx: &mut NodeContext, joined: &BTreeSet<Node>, left: &BTreeSet<Node>) {
     let list = |label: &str, nodes: &BTreeSet<Node>| {
         let ids: String = nodes.iter().map(|node| format!(" {}", node.0)).collect();
         if ids.is_empty() { ids } else { format!(" {label}:{ids}") }
     };
-    let RingId { rep, seq } = st.ring;
-    let (joined, gone) = (list("joined", joined), list("left", left));
-    let text = format!("A new membership ({:x}.{seq:x}) was formed. Members{joined}{gone}", rep.0);
-    st.log(Level::Notice, text);
-    let said_goodbye = std::mem::take(&mut st.said_goodbye);
-    let failed = list("failed", &left.difference(&said_goodbye).copied().collect());
+    let RingId { rep, seq } = ctx.ring_id;
+    let (joined, left_ids) = (list("joined", joined), list("left", left));
+    let text =
+        format!("A new membership ({:x}.{seq:x}) was formed. Members{joined}{left_ids}", rep.0);
+    ctx.log(Level::Notice, text);
+    let leave_list = std::mem::take(&mut ctx.leave_list);
+    let failed = list("failed", &left.difference(&leave_list).copied().collect());
     if !failed.is_empty() {
-        st.log(Level::Notice, format!("Failed to receive the leave message.{failed}"));
+        ctx.log(Level::Notice, format!("Failed to receive the leave message.{failed}"));
     }
 }

@@ -1,4 +1,4 @@
-//! The messages of one ring that this node has and may still need.
+//! The messages that a node has received in one ring, and the rules for delivering them in order.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -7,159 +7,169 @@ use sansio::cluster::{Node, RingId};
 use crate::message::Mcast;
 use crate::seq::before;
 
-/// How many sequences a window spans; the reference's queue has the same size,
-/// and flow control keeps every member's within it.
-pub(crate) const SPAN: u32 = 16_384;
+/// The number of sequence numbers that a sort queue can hold, which is the same as upstream's. Flow
+/// control keeps every member's queue within it.
+pub(crate) const QUEUE_SPAN: u32 = 16_384;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Slot {
-    /// Not here, and for how many rotations that has been noticed.
+    /// Not received yet. `miss_count` is the number of token visits at which it was missing.
     Missing {
-        noticed: u32,
+        miss_count: u32,
     },
-    Held(Mcast),
+    Received(Mcast),
 }
 
-/// A queue of messages by sequence, from the oldest that some member may lack.
+/// The received messages by sequence number, starting with the oldest one that is undelivered or
+/// that a member may still request.
+///
+/// Invariant: `released() <= aru <= high_seq <= released() + QUEUE_SPAN`, in wrapping order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Window {
-    /// The sequence of the first slot.
+pub(crate) struct SortQueue {
+    /// The sequence number of the first slot.
     head: u32,
     slots: VecDeque<Slot>,
-    /// All received up to here.
+    /// This node's aru: it has received all messages up to and including this one.
     pub(crate) aru: u32,
-    /// The highest sequence received.
-    pub(crate) high: u32,
+    /// The highest sequence number received.
+    pub(crate) high_seq: u32,
 }
 
-impl Default for Window {
+impl Default for SortQueue {
     fn default() -> Self {
-        Self { head: 1, slots: VecDeque::new(), aru: 0, high: 0 }
+        Self { head: 1, slots: VecDeque::new(), aru: 0, high_seq: 0 }
     }
 }
 
-impl Window {
-    /// Whether `seq` may be held.
-    pub(crate) fn spans(&self, seq: u32) -> bool {
-        seq.wrapping_sub(self.head) < SPAN
+impl SortQueue {
+    /// Whether the queue has room for `seq`, which must also not have been released.
+    pub(crate) fn in_range(&self, seq: u32) -> bool {
+        seq.wrapping_sub(self.head) < QUEUE_SPAN
     }
 
-    /// The last sequence that was let go.
+    /// The highest sequence number that has been released.
     pub(crate) fn released(&self) -> u32 {
         self.head.wrapping_sub(1)
     }
 
-    /// The message with this sequence, if it is here.
-    pub(crate) fn message(&self, seq: u32) -> Option<&Mcast> {
+    pub(crate) fn get(&self, seq: u32) -> Option<&Mcast> {
         match self.slots.get(self.index(seq)?)? {
-            Slot::Held(mcast) => Some(mcast),
+            Slot::Received(mcast) => Some(mcast),
             Slot::Missing { .. } => None,
         }
     }
 
-    /// Takes a message in, unless it is here already or outside the span.
+    /// Stores a received message. Returns false for a duplicate or one that is out of range.
     pub(crate) fn insert(&mut self, mcast: Mcast) -> bool {
-        if !self.spans(mcast.seq) || self.message(mcast.seq).is_some() {
+        if !self.in_range(mcast.seq) || self.get(mcast.seq).is_some() {
             return false;
         }
-        self.put(mcast);
+        self.store(mcast);
         true
     }
 
-    /// Takes a message of this node in: who has the token gives the sequence.
-    pub(crate) fn put(&mut self, mcast: Mcast) {
+    /// Stores a message and advances the aru. This does not check for a duplicate, which a message
+    /// that this node has just sent cannot be.
+    pub(crate) fn store(&mut self, mcast: Mcast) {
         let seq = mcast.seq;
         let Some(slot) = self.slot(seq) else { return };
-        *slot = Slot::Held(mcast);
-        if before(self.high, seq) {
-            self.high = seq;
+        *slot = Slot::Received(mcast);
+        if before(self.high_seq, seq) {
+            self.high_seq = seq;
         }
-        while before(self.aru, self.high) && self.message(self.aru.wrapping_add(1)).is_some() {
+        while before(self.aru, self.high_seq) && self.get(self.aru.wrapping_add(1)).is_some() {
             self.aru = self.aru.wrapping_add(1);
         }
     }
 
-    /// Notices that `seq` is missing; says for how many rotations it has been.
-    pub(crate) fn miss(&mut self, seq: u32) -> u32 {
+    /// Counts one more visit at which `seq` is missing, and returns the total. Returns 0 if the
+    /// message is present or out of range.
+    pub(crate) fn record_miss(&mut self, seq: u32) -> u32 {
         match self.slot(seq) {
-            Some(Slot::Missing { noticed }) => {
-                *noticed += 1;
-                *noticed
+            Some(Slot::Missing { miss_count }) => {
+                *miss_count += 1;
+                *miss_count
             }
             _ => 0,
         }
     }
 
-    /// Lets go of everything up to `seq`.
+    /// Frees all messages up to and including `seq`.
     pub(crate) fn release_to(&mut self, seq: u32) {
         let count = seq.wrapping_sub(self.released());
-        if count > SPAN {
+        // This includes a `seq` that was released earlier, for which the subtraction wraps.
+        if count > QUEUE_SPAN {
             return;
         }
-        let held = self.slots.len().min(count as usize);
-        self.slots.drain(..held);
+        let occupied = self.slots.len().min(count as usize);
+        self.slots.drain(..occupied);
         self.head = self.head.wrapping_add(count);
         if before(self.aru, seq) {
             self.aru = seq;
         }
-        if before(self.high, seq) {
-            self.high = seq;
+        if before(self.high_seq, seq) {
+            self.high_seq = seq;
         }
     }
 
     fn index(&self, seq: u32) -> Option<usize> {
-        self.spans(seq).then(|| seq.wrapping_sub(self.head) as usize)
+        self.in_range(seq).then(|| seq.wrapping_sub(self.head) as usize)
     }
 
     fn slot(&mut self, seq: u32) -> Option<&mut Slot> {
         let index = self.index(seq)?;
         while self.slots.len() <= index {
-            self.slots.push_back(Slot::Missing { noticed: 0 });
+            self.slots.push_back(Slot::Missing { miss_count: 0 });
         }
         self.slots.get_mut(index)
     }
 }
 
-/// What a node has of a ring, while it stands and until the next one does.
+/// An installed ring as this node sees it. It is kept until the next ring is installed, because
+/// recovery needs its messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct History {
+pub(crate) struct RingState {
     pub(crate) id: RingId,
     pub(crate) members: BTreeSet<Node>,
-    pub(crate) window: Window,
-    /// Handed to the services up to here.
+    pub(crate) sort_queue: SortQueue,
+    /// All messages up to this sequence number have been delivered.
     pub(crate) delivered: u32,
-    /// Known to be with every member up to here.
-    pub(crate) safe: u32,
+    /// All messages up to this sequence number are known to have reached every member.
+    pub(crate) safe_seq: u32,
 }
 
-impl History {
-    /// Of a node that has been in no ring yet.
-    pub(crate) fn none(id: RingId) -> Self {
-        let window = Window::default();
-        Self { id, members: BTreeSet::new(), window, delivered: 0, safe: 0 }
+impl RingState {
+    /// The state of a node that has not been in a ring yet. It has no members.
+    pub(crate) fn empty(id: RingId) -> Self {
+        let sort_queue = SortQueue::default();
+        Self { id, members: BTreeSet::new(), sort_queue, delivered: 0, safe_seq: 0 }
     }
 
-    /// Takes in what a member has sent in this ring. A stranger's is dropped: it
-    /// would be kept until its sender leaves, who has never come.
+    /// Stores a member's message, and returns whether it is new.
+    ///
+    /// [TOTEM-2] A message from any other node is dropped. Partial messages are freed when their
+    /// sender leaves the ring, which a node that is not a member never does.
     pub(crate) fn insert(&mut self, mcast: Mcast) -> bool {
-        self.members.contains(&mcast.sender) && self.window.insert(mcast)
+        self.members.contains(&mcast.sender) && self.sort_queue.insert(mcast)
     }
 
-    /// [TOTEM-4] [TOTEM-5] The next message that may be delivered: in sequence
-    /// without a gap, and one that asks for it only when all members have it.
+    /// Returns the next message that may be delivered, and marks it as delivered.
+    ///
+    /// [TOTEM-4] Messages are delivered in sequence order, without gaps. [TOTEM-5] A safe message,
+    /// and so everything after it, waits until every member has received it.
     pub(crate) fn next_in_order(&mut self) -> Option<Mcast> {
         let mut seq = self.delivered.wrapping_add(1);
         if sansio::mutant::active("TOTEM-4/remove") {
-            while before(seq, self.window.high) && self.window.message(seq).is_none() {
+            while before(seq, self.sort_queue.high_seq) && self.sort_queue.get(seq).is_none() {
                 seq = seq.wrapping_add(1);
             }
         }
-        if sansio::mutant::active("TOTEM-4/weaken") && self.window.message(seq).is_none() {
+        if sansio::mutant::active("TOTEM-4/weaken") && self.sort_queue.get(seq).is_none() {
             seq = seq.wrapping_add(1);
         }
-        let mcast = self.window.message(seq)?;
+        let mcast = self.sort_queue.get(seq)?;
         let waits = mcast.safe && !sansio::mutant::active("TOTEM-5/remove");
-        if waits && before(self.safe, seq) {
+        if waits && before(self.safe_seq, seq) {
             return None;
         }
         let mcast = mcast.clone();
@@ -167,13 +177,19 @@ impl History {
         Some(mcast)
     }
 
-    /// The next message behind a gap, when nobody can fill it any more: only
-    /// from `together`, as all of them have the same of each other.
-    pub(crate) fn next_of(&mut self, together: &BTreeSet<Node>) -> Option<Mcast> {
-        while before(self.delivered, self.window.high) {
+    /// [TOTEM-6] Returns the next message of a transitional member, skipping gaps that recovery
+    /// could not fill. All transitional members have all of each other's messages, so they deliver
+    /// the same ones.
+    pub(crate) fn next_after_gap(
+        &mut self,
+        transitional_members: &BTreeSet<Node>,
+    ) -> Option<Mcast> {
+        while before(self.delivered, self.sort_queue.high_seq) {
             self.delivered = self.delivered.wrapping_add(1);
-            match self.window.message(self.delivered) {
-                Some(mcast) if together.contains(&mcast.from) => return Some(mcast.clone()),
+            match self.sort_queue.get(self.delivered) {
+                Some(mcast) if transitional_members.contains(&mcast.from) => {
+                    return Some(mcast.clone());
+                }
                 _ => {}
             }
         }
@@ -184,69 +200,76 @@ impl History {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::Place;
+    use crate::message::McastHeader;
 
-    fn mcast(seq: u32, safe: bool) -> Mcast {
+    fn on_mcast(seq: u32, safe: bool) -> Mcast {
         let ring = RingId { rep: Node(1), seq: 4 };
         let node = Node(1 + seq % 2);
-        let place = Place { node, ring, seq, number: 0, safe, encapsulated: false };
-        Mcast::compose(&place, 0, |_| {})
+        let fields = McastHeader { node, ring, seq, number: 0, safe, encapsulated: false };
+        Mcast::compose(&fields, 0, |_| {})
     }
 
     #[test]
     fn the_aru_stops_at_a_gap() {
-        let mut window = Window::default();
-        assert!(window.insert(mcast(1, false)));
-        assert!(window.insert(mcast(3, false)));
-        assert!(!window.insert(mcast(3, false)), "twice");
-        assert_eq!((window.aru, window.high), (1, 3));
-        assert_eq!((window.miss(2), window.miss(2), window.miss(3)), (1, 2, 0));
-        assert!(window.insert(mcast(2, false)));
-        assert_eq!(window.aru, 3);
+        let mut sort_queue = SortQueue::default();
+        assert!(sort_queue.insert(mcast(1, false)));
+        assert!(sort_queue.insert(mcast(3, false)));
+        assert!(!sort_queue.insert(mcast(3, false)), "twice");
+        assert_eq!((sort_queue.aru, sort_queue.high_seq), (1, 3));
+        assert_eq!(
+            (sort_queue.record_miss(2), sort_queue.record_miss(2), sort_queue.record_miss(3)),
+            (1, 2, 0)
+        );
+        assert!(sort_queue.insert(mcast(2, false)));
+        assert_eq!(sort_queue.aru, 3);
     }
 
     #[test]
     fn what_is_outside_the_span_is_not_held() {
-        let mut window = Window::default();
-        assert!(!window.insert(mcast(0, false)));
-        assert!(!window.insert(mcast(SPAN + 1, false)));
-        assert!(window.insert(mcast(SPAN, false)));
-        window.release_to(5);
-        assert!(window.spans(SPAN + 5) && !window.spans(5));
-        assert_eq!(window.released(), 5);
-        window.release_to(2);
-        assert_eq!(window.released(), 5, "never back");
+        let mut sort_queue = SortQueue::default();
+        assert!(!sort_queue.insert(mcast(0, false)));
+        assert!(!sort_queue.insert(mcast(QUEUE_SPAN + 1, false)));
+        assert!(sort_queue.insert(mcast(QUEUE_SPAN, false)));
+        sort_queue.release_to(5);
+        assert!(sort_queue.in_range(QUEUE_SPAN + 5) && !sort_queue.in_range(5));
+        assert_eq!(sort_queue.released(), 5);
+        sort_queue.release_to(2);
+        assert_eq!(sort_queue.released(), 5, "never back");
     }
 
     #[test]
     fn sequences_wrap() {
-        let mut window = Window {
+        let mut sort_queue = SortQueue {
             head: u32::MAX,
             slots: VecDeque::new(),
             aru: u32::MAX - 1,
-            high: u32::MAX - 1,
+            high_seq: u32::MAX - 1,
         };
         for seq in [u32::MAX, 0, 1] {
-            assert!(window.insert(mcast(seq, false)));
+            assert!(sort_queue.insert(mcast(seq, false)));
         }
-        assert_eq!(window.aru, 1);
-        window.release_to(0);
-        assert!(window.message(1).is_some() && window.message(0).is_none());
+        assert_eq!(sort_queue.aru, 1);
+        sort_queue.release_to(0);
+        assert!(sort_queue.get(1).is_some() && sort_queue.get(0).is_none());
     }
 
     #[test]
     fn order_waits_for_gaps_and_for_safety() {
-        let mut history = History::none(RingId { rep: Node(1), seq: 4 });
+        let mut ring_state = RingState::empty(RingId { rep: Node(1), seq: 4 });
         for seq in [1, 2, 4, 6] {
-            history.window.insert(mcast(seq, seq == 2));
+            ring_state.sort_queue.insert(mcast(seq, seq == 2));
         }
-        let next = |history: &mut History| history.next_in_order().map(|m| m.seq);
-        assert_eq!((next(&mut history), next(&mut history)), (Some(1), None), "2 is not safe yet");
-        history.safe = 2;
-        assert_eq!((next(&mut history), next(&mut history)), (Some(2), None), "3 is missing");
-        let together = BTreeSet::from([Node(1)]);
-        assert_eq!(history.next_of(&together).map(|m| m.seq), Some(4));
-        assert_eq!(history.next_of(&together).map(|m| m.seq), Some(6));
-        assert_eq!(history.next_of(&together), None);
+        let next = |ring_state: &mut RingState| ring_state.next_in_order().map(|m| m.seq);
+        assert_eq!(
+            (next(&mut ring_state), next(&mut ring_state)),
+            (Some(1), None),
+            "2 is not safe yet"
+        );
+        ring_state.safe_seq = 2;
+        assert_eq!((next(&mut ring_state), next(&mut ring_state)), (Some(2), None), "3 is missing");
+        let transitional_members = BTreeSet::from([Node(1)]);
+        assert_eq!(ring_state.next_after_gap(&transitional_members).map(|m| m.seq), Some(4));
+        assert_eq!(ring_state.next_after_gap(&transitional_members).map(|m| m.seq), Some(6));
+        assert_eq!(ring_state.next_after_gap(&transitional_members), None);
     }
 }

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use sansio::Mono;
 
-/// So many such visits of the token make a streak.
-const VISITS: u32 = 4;
-/// A longer time without a message ends it.
-const GAP: Duration = Duration::from_millis(2);
+/// The number of consecutive single messages, after the first, that make a streak.
+const MIN_VISITS: u32 = 4;
+/// A streak ends after this time without a message.
+const MAX_GAP: Duration = Duration::from_millis(2);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct SendingStreak {
@@ -17,16 +17,18 @@ pub(super) struct SendingStreak {
 }
 
 impl SendingStreak {
-    /// Notes that this node has moved the token's sequence. Returns whether that continues a streak.
+    /// Records that this node has advanced the token's `seq` from `from` to `to`. Returns whether a
+    /// streak is in progress.
     pub(super) fn on_sent(&mut self, now: Mono, from: u32, to: u32) -> bool {
         if from == to {
             return false;
         }
+        // `from` equals `last_seq` only if no other node has sent since this node's last message.
         let continues =
-            from == self.last_seq && to == from.wrapping_add(1) && now < self.last_at + GAP;
+            from == self.last_seq && to == from.wrapping_add(1) && now < self.last_at + MAX_GAP;
         let visits = if continues { self.visits.saturating_add(1) } else { 0 };
         *self = Self { visits, last_seq: to, last_at: now };
-        visits >= VISITS
+        visits >= MIN_VISITS
     }
 
     pub(super) fn end(&mut self) {

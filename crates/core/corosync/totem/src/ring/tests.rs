@@ -1,12 +1,12 @@
 use super::*;
 use crate::message::{CommitEntry, CommitToken};
 
-/// Node 2, gathering with these nodes.
-fn gathering(procs: &[u32]) -> Totem {
+/// Node 2 in GATHER, after a join from node 1 with this proc list.
+fn gathering(proc_list: &[u32]) -> Totem {
     let mut totem = Totem::new(Now::default(), Config::new(Node(2)));
     totem.handle(Now::default(), Input::Persisted(PersistId(1)));
     totem.handle(Now::default(), Input::Interface { up: true });
-    let proc_list = procs.iter().map(|id| Node(*id)).collect();
+    let proc_list = proc_list.iter().map(|id| Node(*id)).collect();
     let from = Node(1);
     let join = Join { from, leaving: false, ring_seq: 8, proc_list, failed_list: Vec::new() };
     totem.handle(Now::default(), Input::Datagram(join.encode()));
@@ -14,7 +14,7 @@ fn gathering(procs: &[u32]) -> Totem {
     totem
 }
 
-/// The state of node 2 after the commit token of a ring of these nodes.
+/// The state of node 2 after it receives a commit token with these members.
 fn after_commit_token(mut totem: Totem, members: &[u32], filled: usize, seq: u64) -> &'static str {
     let entry = CommitEntry { aru: 3, ..CommitEntry::EMPTY };
     let token = CommitToken {
@@ -30,7 +30,7 @@ fn after_commit_token(mut totem: Totem, members: &[u32], filled: usize, seq: u64
     totem.state()
 }
 
-/// [TOTEM-7] Just the members that were agreed to.
+/// [TOTEM-7] Whether commit tokens with more or fewer members than agreed are both ignored.
 fn only_agreed_members() -> bool {
     let more = after_commit_token(gathering(&[1, 2]), &[1, 2, 3], 1, 12);
     let fewer = after_commit_token(gathering(&[1, 2, 3]), &[1, 2], 1, 12);

@@ -15,7 +15,7 @@ fn pattern(len: usize) -> Bytes {
 #[test]
 fn messages_of_all_sizes_arrive_whole() {
     let mut net = Net::new(1, 3);
-    net.message_max = 4 << 20;
+    net.max_message_len = 4 << 20;
     for id in 1..=3 {
         net.kill(Node(id));
         net.boot(Node(id), None);

@@ -62,7 +62,7 @@ pub(crate) struct Net {
     pub(crate) cuts: BTreeSet<(Node, Node)>,
     pub(crate) rng: Rng,
     pub(crate) timing: Timing,
-    pub(crate) message_max: usize,
+    pub(crate) max_message_len: usize,
     events: BTreeMap<(Mono, u64), Event>,
     number: u64,
     /// Every datagram sent, when a test wants to use it again.
@@ -85,7 +85,7 @@ impl Net {
             cuts: BTreeSet::new(),
             rng: Rng::new(seed),
             timing: Timing::of_token(1000),
-            message_max: (1 << 20) + (16 << 10),
+            max_message_len: (1 << 20) + (16 << 10),
             events: BTreeMap::new(),
             number: 0,
             tape: None,
@@ -102,7 +102,7 @@ impl Net {
         let config = Config {
             timing: self.timing.clone(),
             stored_ring_id: disk.clone(),
-            message_max: self.message_max,
+            max_message_len: self.max_message_len,
             seed: self.rng.next_u64(),
             ..Config::new(node)
         };
