@@ -201,6 +201,7 @@ impl FailureDetector {
             () => survivors.all(confirms),
         };
         if is_confirmed {
+            debug_assert!(!self.failed.contains(&self.me));
             self.out.push_back(Output::Failed(self.ring_id(), self.failed.clone()));
         }
     }

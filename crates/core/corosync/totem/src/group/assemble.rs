@@ -99,7 +99,7 @@ impl Assembly {
         let ends_message = !frame.final_pieces.is_empty();
         let mut messages = Vec::new();
         if self.is_discarding {
-            // Discarding ends with the frame that has the message's last fragment. That frame's
+            // Discard up to and including the next frame that ends a message. That frame's
             // `fragmented` is 0, or 1 if another message begins in it.
             self.is_discarding = frame.fragmented > 1;
         } else if continues {

@@ -5,7 +5,6 @@
 //! at most one message in each queue is partly sent when the membership changes.
 
 use std::collections::VecDeque;
-use std::fmt;
 
 use bytes::Bytes;
 
@@ -36,25 +35,16 @@ pub enum QueueLevel {
 }
 
 /// Why a message was not queued.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
     /// The caller may retry when the [`QueueLevel`] has dropped.
+    #[error("the queue of outgoing messages is full")]
     Full,
+    #[error("the message exceeds the maximum size")]
     TooLong,
+    #[error("this node has left the ring")]
     Stopped,
 }
-
-impl fmt::Display for SubmitError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Full => "the queue of outgoing messages is full",
-            Self::TooLong => "the message exceeds the maximum size",
-            Self::Stopped => "this node has left the ring",
-        })
-    }
-}
-
-impl std::error::Error for SubmitError {}
 
 /// A message that a service has submitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -236,6 +226,9 @@ impl SendQueue {
         self.sent_bytes = if fragmented == 0 { 0 } else { end };
         self.continuation = fragmented;
         self.must_end_alone &= fragmented != 0;
+        debug_assert!(body.len() <= room);
+        debug_assert_eq!(self.sent_bytes == 0, self.continuation == 0);
+        debug_assert_eq!(self.queued_bytes == 0, self.messages.is_empty());
         Some(Frame { safe, body })
     }
 

@@ -187,6 +187,12 @@ impl TokenCirculation {
         if self.update_aru(ctx, &mut token, sort_queue.aru, last_aru) {
             return VisitOutcome::FailedToReceive;
         }
+        debug_assert!(retransmitted + new <= ctx.timing.max_messages);
+        debug_assert!(token.retransmits.len() <= MAX_RETRANSMITS);
+        debug_assert!(
+            !before(sort_queue.aru, token.aru),
+            "safe delivery relies on the token's aru covering only what this node has"
+        );
         // From here on, a retransmission of this token is recognized as a duplicate.
         self.token_seq = token.token_seq;
         token.token_seq = token.token_seq.wrapping_add(1);
@@ -223,6 +229,7 @@ impl TokenCirculation {
         if !members.contains(&Node(token.aru_addr)) {
             token.aru_addr = 0;
         }
+        // No member can lack a message that was released here, or that has not been sent yet.
         token.retransmits.retain(|item| {
             let may_be_missing =
                 before(sort_queue.released(), item.seq) && before_or_at(item.seq, token.seq);

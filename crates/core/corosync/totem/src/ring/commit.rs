@@ -46,6 +46,11 @@ impl Commit {
         lists: MembershipLists,
         mut token: CommitToken,
     ) -> Phase {
+        debug_assert!(token.ring.seq > ctx.ring_id.seq, "ring sequences must increase");
+        debug_assert!(ctx.reservation.covers(token.ring.seq));
+        debug_assert!(token.members.is_sorted_by(|a, b| a < b));
+        debug_assert_eq!(token.members.first(), Some(&token.ring.rep));
+        debug_assert_eq!(token.members.get(token.filled), Some(&ctx.me));
         fill_in_entry(&mut token, &old_ring);
         token.token_seq = token.token_seq.wrapping_add(1);
         ctx.ring_id = token.ring;
@@ -69,6 +74,11 @@ impl Commit {
         Phase::Commit(Box::new(commit))
     }
 
+    pub(super) fn check_invariants(&self, ctx: &NodeContext) {
+        debug_assert!(self.old_ring.id.seq < ctx.ring_id.seq);
+        debug_assert!(self.members.contains(&ctx.me) && self.members.contains(&self.successor));
+    }
+
     fn send(&self, ctx: &mut NodeContext, now: Mono) {
         ctx.stats.memb_commit_token_tx += 1;
         ctx.send_node(now, self.successor, self.last_sent_token.clone());
@@ -83,13 +93,8 @@ impl Commit {
         match timer {
             Timer::Token => {
                 ctx.stats.commit_token_lost += 1;
-                return Gather::enter(
-                    ctx,
-                    now,
-                    self.old_ring,
-                    self.lists,
-                    GatherCause::TokenLostInCommit,
-                );
+                let cause = GatherCause::TokenLostInCommit;
+                return Gather::enter(ctx, now, self.old_ring, self.lists, cause);
             }
             Timer::Retransmit => {
                 self.send(ctx, now);
@@ -146,10 +151,9 @@ fn fill_in_entry(token: &mut CommitToken, old_ring: &RingState) {
     token.entries[index] = CommitEntry { ring, aru, high_delivered, received };
     token.filled += 1;
     let same_ring = || token.entries[..=index].iter().filter(|entry| entry.ring == ring);
-    let high_seq =
-        same_ring().fold(aru, |high_seq, e| if before(high_seq, e.aru) { e.aru } else { high_seq });
+    let high_aru = same_ring().fold(aru, |high, e| if before(high, e.aru) { e.aru } else { high });
     for entry in token.entries[..=index].iter_mut().filter(|entry| entry.ring == ring) {
-        entry.received &= !before(entry.aru, high_seq);
+        entry.received &= !before(entry.aru, high_aru);
     }
 }
 
@@ -157,10 +161,10 @@ fn fill_in_entry(token: &mut CommitToken, old_ring: &RingState) {
 mod tests {
     use super::*;
 
-    fn history(aru: u32, high_seq: u32) -> RingState {
-        let mut history = RingState::empty(RingId { rep: Node(1), seq: 4 });
-        (history.sort_queue.aru, history.sort_queue.high_seq) = (aru, high_seq);
-        history
+    fn old_ring(aru: u32, high_seq: u32) -> RingState {
+        let mut ring = RingState::empty(RingId { rep: Node(1), seq: 4 });
+        (ring.sort_queue.aru, ring.sort_queue.high_seq) = (aru, high_seq);
+        ring
     }
 
     #[test]
@@ -170,10 +174,10 @@ mod tests {
         let entries = vec![CommitEntry::EMPTY; 3];
         let mut token =
             CommitToken { token_seq: 0, ring, retrans_flg: 0, filled: 0, members, entries };
-        fill_in_entry(&mut token, &history(5, 5));
+        fill_in_entry(&mut token, &old_ring(5, 5));
         assert!(token.entries[0].received);
-        fill_in_entry(&mut token, &history(9, 9));
-        fill_in_entry(&mut token, &history(7, 8));
+        fill_in_entry(&mut token, &old_ring(9, 9));
+        fill_in_entry(&mut token, &old_ring(7, 8));
         let received: Vec<bool> = token.entries.iter().map(|entry| entry.received).collect();
         assert_eq!(received, [false, true, false]);
         assert_eq!(token.filled, 3);

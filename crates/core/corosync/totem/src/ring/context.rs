@@ -119,9 +119,20 @@ impl NodeContext {
         }
     }
 
+    /// Checks what holds between events, until the node stops.
+    pub(super) fn check_invariants(&self) {
+        debug_assert!(self.ring_id.seq <= self.max_ring_seq);
+        debug_assert!(self.is_delivery_paused || self.deferred.is_empty());
+        debug_assert_eq!(self.is_delivery_paused, self.is_armed(Timer::Deliver));
+    }
+
     /// Arms `timer` to expire in `ms` milliseconds.
     pub(crate) fn arm(&mut self, now: Mono, timer: Timer, ms: u32) {
         self.timers.arm(timer, now + Duration::from_millis(ms.into()));
+    }
+
+    pub(crate) fn is_armed(&self, timer: Timer) -> bool {
+        self.timers.deadline(timer).is_some()
     }
 
     /// Restarts the token loss timeout and the token warning.

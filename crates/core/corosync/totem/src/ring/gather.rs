@@ -162,6 +162,17 @@ impl Gather {
         Self::enter(ctx, now, old_ring, lists, GatherCause::FailedToReceive)
     }
 
+    pub(super) fn check_invariants(&self, ctx: &NodeContext) {
+        debug_assert!(self.lists.proc_list.contains(&ctx.me));
+        debug_assert!(self.consensus.contains(&ctx.me));
+        debug_assert!(self.old_ring.id.seq <= ctx.ring_id.seq);
+        debug_assert!(ctx.is_armed(Timer::Join), "the join must be repeated");
+        debug_assert!(
+            ctx.is_armed(Timer::Consensus) != ctx.is_armed(Timer::Token),
+            "GATHER waits either for consensus or for the commit token"
+        );
+    }
+
     /// Sends the join and arms the timer that repeats it. If `send_join` is configured, the join is
     /// delayed by a random time to avoid bursts from many nodes.
     fn schedule_join(&self, ctx: &mut NodeContext, now: Mono) {
@@ -302,6 +313,9 @@ impl Gather {
             ctx.drop_message("the join message exceeds the limit of 384 nodes");
             return false;
         }
+        // Consensus is reached eventually because both lists only grow.
+        debug_assert!(lists.proc_list.is_superset(&self.lists.proc_list));
+        debug_assert!(lists.failed_list.is_superset(&self.lists.failed_list));
         std::mem::replace(&mut self.lists, lists) != self.lists
     }
 

@@ -1,11 +1,11 @@
 //! The single-ring protocol. A token orders the messages, and four states form each new ring.
 //!
 //! ```text
-//!             all agree, the lowest forms            the commit token is back
+//!           consensus at the representative,         the commit token returns
 //!  GATHER ───────────────────────────────▶ COMMIT ───────────────────────────▶ RECOVERY
-//!    ▲ ▲   or its commit token comes         │ token lost, join                  │   │
-//!    │ └─────────────────────────────────────┴───────────────────────────────────┘   │ all have
-//!    │      token lost, join, another ring is heard                                  │ everything
+//!    ▲ ▲   or its commit token arrives       │ token lost, join                  │   │
+//!    │ └─────────────────────────────────────┴───────────────────────────────────┘   │ old messages
+//!    │      token lost, join, message from another ring                              │ recovered
 //!    └──────────────────────────────── OPERATIONAL ◀─────────────────────────────────┘
 //! ```
 //!
@@ -22,6 +22,7 @@ mod edge;
 mod exclusion;
 mod gather;
 mod operational;
+mod phase;
 mod recovery;
 mod reservation;
 mod sort_queue;
@@ -36,31 +37,17 @@ use sansio::edge::{Level, PersistId};
 use sansio::{Core, Inspect, Mono, Now, TimerId};
 
 use crate::group::{Class, Group, Submission, SubmitError};
-use crate::message::{Join, MAX_NODES, Message};
+use crate::message::{Join, Message};
 use crate::stats::Stats;
 use crate::timing::Timing;
 pub use edge::{Config, ExitReason, Input, Output, Timer, To};
 
-use commit::Commit;
 use context::NodeContext;
 use exclusion::MergeBackoff;
-use gather::{Gather, GatherCause, MembershipLists};
-use operational::Operational;
-use recovery::Recovery;
+use gather::GatherCause;
+use phase::Phase;
 use reservation::Reservation;
 use sort_queue::RingState;
-
-/// The state of the membership protocol, with the data of that state.
-#[derive(Clone, Debug)]
-enum Phase {
-    /// Waiting for the first reservation to be durable and for the interface to come up.
-    Starting(Box<RingState>),
-    Gather(Box<Gather>),
-    Commit(Box<Commit>),
-    Recovery(Box<Recovery>),
-    Operational(Box<Operational>),
-    Stopped,
-}
 
 /// One node of a Totem ring.
 #[derive(Clone, Debug)]
@@ -155,6 +142,7 @@ impl Totem {
     fn dispatch(&mut self, now: Mono, step: impl FnOnce(Phase, &mut NodeContext, Mono) -> Phase) {
         let phase = std::mem::replace(&mut self.phase, Phase::Stopped);
         self.phase = step(phase, &mut self.ctx, now);
+        self.phase.check_invariants(&self.ctx);
         self.report_queue_level();
     }
 
@@ -287,142 +275,6 @@ impl Totem {
             self.ctx.persist(Some(request));
         }
         self.ctx.exit(ExitReason::Left);
-    }
-}
-
-impl Phase {
-    /// Enters GATHER for the first time, once the reservation is durable and the interface has been
-    /// up.
-    fn start(self, ctx: &mut NodeContext, now: Mono) -> Phase {
-        match self {
-            Phase::Starting(no_ring) if ctx.was_interface_up && ctx.has_reservation() => {
-                ctx.timers.disarm(Timer::Reservation);
-                Gather::enter(
-                    ctx,
-                    now,
-                    *no_ring,
-                    MembershipLists::default(),
-                    GatherCause::InterfaceChange,
-                )
-            }
-            other => other,
-        }
-    }
-
-    /// Returns the last installed ring and the lists with which GATHER would start, or `None` if
-    /// the protocol is not running.
-    fn into_gather_state(self) -> Option<(RingState, MembershipLists)> {
-        match self {
-            Phase::Gather(gather) => Some((gather.old_ring, gather.lists)),
-            Phase::Commit(commit) => Some((commit.old_ring, commit.lists)),
-            Phase::Recovery(recovery) => Some((recovery.old_ring, recovery.lists)),
-            Phase::Operational(operational) => {
-                let lists = MembershipLists::from_members(&operational.ring.members);
-                Some((operational.ring, lists))
-            }
-            Phase::Starting(_) | Phase::Stopped => None,
-        }
-    }
-
-    /// Enters GATHER from COMMIT, RECOVERY or OPERATIONAL.
-    fn restart_gather(self, ctx: &mut NodeContext, now: Mono, cause: GatherCause) -> Phase {
-        if matches!(self, Phase::Starting(_) | Phase::Stopped | Phase::Gather(_)) {
-            return self;
-        }
-        let Some((old_ring, lists)) = self.into_gather_state() else { return Phase::Stopped };
-        Gather::enter(ctx, now, old_ring, lists, cause)
-    }
-
-    fn on_timeout(self, ctx: &mut NodeContext, now: Mono, timer: Timer) -> Phase {
-        match self {
-            Phase::Starting(_) if timer == Timer::Reservation => {
-                if !ctx.has_reservation() {
-                    let text = "Waiting for the ring ID to be written before joining the cluster. \
-                                Check the disk of the state directory";
-                    ctx.log(Level::Warning, text);
-                }
-                self
-            }
-            Phase::Gather(gather) => gather.on_timeout(ctx, now, timer),
-            Phase::Commit(commit) => commit.on_timeout(ctx, now, timer),
-            Phase::Recovery(recovery) => recovery.on_timeout(ctx, now, timer),
-            Phase::Operational(operational) => operational.on_timeout(ctx, now, timer),
-            Phase::Starting(_) | Phase::Stopped => self,
-        }
-    }
-
-    fn on_message(self, ctx: &mut NodeContext, now: Mono, message: Message) -> Phase {
-        match message {
-            Message::Join(join) => self.on_join(ctx, now, &join),
-            Message::Token(token) => match self {
-                Phase::Operational(operational) => operational.on_token(ctx, now, token),
-                Phase::Recovery(recovery) => recovery.on_token(ctx, now, token),
-                other => other,
-            },
-            Message::Mcast(mcast) => match self {
-                Phase::Operational(operational) => operational.on_mcast(ctx, now, mcast),
-                Phase::Recovery(mut recovery) => {
-                    recovery.on_mcast(ctx, mcast);
-                    Phase::Recovery(recovery)
-                }
-                Phase::Gather(gather) => gather.on_mcast(ctx, now, mcast),
-                Phase::Commit(_) => {
-                    ctx.stats.rx_msg_dropped += 1;
-                    self
-                }
-                Phase::Starting(_) | Phase::Stopped => self,
-            },
-            Message::MergeDetect(detect) => match self {
-                Phase::Operational(operational) => operational.on_merge_detect(ctx, now, &detect),
-                Phase::Gather(gather) if detect.ring != ctx.ring_id => gather.on_foreign_message(
-                    ctx,
-                    now,
-                    detect.from,
-                    GatherCause::MergeWhileGathering,
-                ),
-                other => other,
-            },
-            Message::Commit(token) => match self {
-                Phase::Gather(gather) => gather.on_commit_token(ctx, now, token),
-                Phase::Commit(commit) => commit.on_commit_token(ctx, now, token),
-                Phase::Recovery(mut recovery) => {
-                    recovery.on_commit_token(ctx, now, &token);
-                    Phase::Recovery(recovery)
-                }
-                other => other,
-            },
-            Message::HoldCancel(cancel) => match self {
-                Phase::Operational(phase) => phase.on_hold_cancel(ctx, now, cancel.ring),
-                Phase::Recovery(mut phase) => {
-                    phase.circulation.on_hold_cancel(ctx, now, cancel.ring);
-                    Phase::Recovery(phase)
-                }
-                phase => phase,
-            },
-        }
-    }
-
-    fn on_join(self, ctx: &mut NodeContext, now: Mono, join: &Join) -> Phase {
-        if join.leaving && ctx.leave_list.len() < MAX_NODES {
-            ctx.leave_list.extend(join.failed_list.last());
-        }
-        // [TOTEM-10] Joins that were queued during a pause are stale.
-        if ctx.timers.deadline(Timer::IgnoreJoins).is_some() && join.from != ctx.me {
-            ctx.stats.rx_msg_dropped += 1;
-            return self;
-        }
-        if matches!(self, Phase::Starting(_) | Phase::Stopped) {
-            return self;
-        }
-        ctx.observe_ring_seq(join.ring_seq);
-        ctx.merge_backoff.on_join(ctx.me, join);
-        match self {
-            Phase::Gather(gather) => gather.on_join(ctx, now, join),
-            Phase::Commit(commit) => commit.on_join(ctx, now, join),
-            Phase::Recovery(recovery) => recovery.on_join(ctx, now, join),
-            Phase::Operational(operational) => operational.on_join(ctx, now, join),
-            Phase::Starting(_) | Phase::Stopped => self,
-        }
     }
 }
 

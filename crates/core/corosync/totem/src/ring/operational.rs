@@ -16,7 +16,6 @@ use super::sort_queue::RingState;
 use super::streak::SendingStreak;
 use super::{NodeContext, Phase, Timer};
 use crate::message::{Join, Mcast, McastHeader, MergeDetect, OrfToken};
-use crate::seq::earlier;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Operational {
@@ -91,6 +90,17 @@ impl Operational {
         // Members that installed the ring earlier may already have sent messages in it.
         operational.deliver(ctx);
         Phase::Operational(Box::new(operational))
+    }
+
+    pub(super) fn check_invariants(&self, ctx: &NodeContext) {
+        debug_assert_eq!(self.ring.id, ctx.ring_id);
+        debug_assert_eq!(self.circulation.ring, ctx.ring_id);
+        debug_assert!(self.ring.members.contains(&ctx.me));
+        debug_assert_eq!(
+            self.lingering.is_some(),
+            ctx.is_armed(Timer::Linger),
+            "a token lingers exactly while the timer that ends the wait is armed"
+        );
     }
 
     fn enter_gather(self, ctx: &mut NodeContext, now: Mono, cause: GatherCause) -> Phase {
@@ -257,7 +267,7 @@ impl Operational {
 
     fn use_token(mut self: Box<Self>, ctx: &mut NodeContext, now: Mono, token: OrfToken) -> Phase {
         // This must precede the visit, which overwrites `last_aru` and changes the token's aru.
-        self.advance_safe(token.aru);
+        self.ring.advance_safe(token.aru, self.circulation.last_aru);
         let (seq, ring) = (token.seq, (&self.ring.members, &mut self.ring.sort_queue));
         match self.circulation.visit(ctx, now, token, ring, &mut QueuedFrames) {
             VisitOutcome::Forward(token) if self.streak.on_sent(now, seq, token.seq) => {
@@ -278,18 +288,6 @@ impl Operational {
             }
         }
         Phase::Operational(self)
-    }
-
-    /// [TOTEM-5] Advances the safe sequence number, and releases the messages that are both safe
-    /// and delivered.
-    fn advance_safe(&mut self, aru: u32) {
-        let weak = sansio::mutant::active("TOTEM-5/weaken");
-        let both = if weak { aru } else { earlier(aru, self.circulation.last_aru) };
-        let safe = earlier(both, self.ring.sort_queue.aru);
-        if crate::seq::before(self.ring.safe_seq, safe) {
-            self.ring.safe_seq = safe;
-        }
-        self.ring.sort_queue.release_to(earlier(self.ring.safe_seq, self.ring.delivered));
     }
 
     fn deliver(&mut self, ctx: &mut NodeContext) {

@@ -86,11 +86,16 @@ impl Recovery {
         let entries: Vec<(Node, CommitEntry)> =
             members.iter().copied().zip(forwarded.entries).collect();
         let old_members = &old_ring.members;
-        let transitional_members = entries
+        let from_old_ring = entries
             .iter()
             .filter(|(node, entry)| entry.ring == old_ring.id && old_members.contains(node));
         let (transitional_members, transitional_entries): (BTreeSet<Node>, Vec<CommitEntry>) =
-            transitional_members.copied().unzip();
+            from_old_ring.copied().unzip();
+        debug_assert_eq!(
+            transitional_members.contains(&ctx.me),
+            !old_members.is_empty(),
+            "a node that has an old ring is one of its own transitional members"
+        );
         let to_send = messages_to_recover(ctx.me, &old_ring, &transitional_entries);
         ctx.arm_token(now);
         ctx.arm_retransmit(now);
@@ -111,6 +116,14 @@ impl Recovery {
             install_seq: 0,
             complete_visits: 0,
         }))
+    }
+
+    pub(super) fn check_invariants(&self, ctx: &NodeContext) {
+        debug_assert!(self.old_ring.id.seq < ctx.ring_id.seq);
+        debug_assert_eq!(self.circulation.ring, ctx.ring_id);
+        debug_assert!(self.members.contains(&ctx.me));
+        debug_assert!(!self.has_sent_first_token || ctx.ring_id.rep == ctx.me);
+        debug_assert_eq!(self.sort_queue.released(), 0, "recovery needs all of its messages");
     }
 
     /// Starts the regular token when the commit token returns to the representative for the second
@@ -143,13 +156,8 @@ impl Recovery {
         match timer {
             Timer::Token | Timer::Heartbeat => {
                 ctx.stats.recovery_token_lost += 1;
-                return Gather::enter(
-                    ctx,
-                    now,
-                    self.old_ring,
-                    self.lists,
-                    GatherCause::TokenLostInRecovery,
-                );
+                let cause = GatherCause::TokenLostInRecovery;
+                return Gather::enter(ctx, now, self.old_ring, self.lists, cause);
             }
             Timer::Retransmit => {
                 self.circulation.resend_token(ctx, now);
@@ -167,14 +175,8 @@ impl Recovery {
             return Phase::Recovery(self);
         }
         ctx.stats.recovery_token_lost += 1;
-        Gather::enter_on_join(
-            ctx,
-            now,
-            self.old_ring,
-            self.lists,
-            join,
-            GatherCause::JoinInRecovery,
-        )
+        let cause = GatherCause::JoinInRecovery;
+        Gather::enter_on_join(ctx, now, self.old_ring, self.lists, join, cause)
     }
 
     /// Stores a message of the new ring. It either encapsulates a message of an old ring, or comes
@@ -239,6 +241,9 @@ impl Recovery {
     /// [TOTEM-6] Delivers the rest of the old ring, with the transitional configuration in between,
     /// and then the new regular configuration. The spec lists these five steps.
     fn install(self: Box<Self>, ctx: &mut NodeContext, now: Mono) -> Phase {
+        debug_assert!(self.to_send.0.is_empty(), "recovery has ended with unsent messages");
+        debug_assert!(self.transitional_members.is_subset(&self.members));
+        debug_assert!(self.transitional_members.is_subset(&self.old_ring.members));
         // [TOTEM-18] If the members are unchanged, every other node in the proc list has tried and
         // failed to join, unless it has left cleanly.
         let mut excluded = &self.lists.proc_list - &self.members;
@@ -249,7 +254,7 @@ impl Recovery {
             mut old_ring,
             members,
             transitional_members,
-            mut sort_queue,
+            sort_queue,
             mut circulation,
             install_seq,
             ..
@@ -291,15 +296,10 @@ impl Recovery {
             joined: joined.clone(),
         }));
         log_new_membership(ctx, &joined, &left);
-        // The new ring starts after the recovery messages, which every member has received.
-        sort_queue.release_to(install_seq);
+
         circulation.last_aru = install_seq;
-        let (id, delivered) = (ctx.ring_id, install_seq);
-        Operational::enter(
-            ctx,
-            RingState { id, members, sort_queue, delivered, safe_seq: install_seq },
-            circulation,
-        )
+        let new_ring = RingState::after_recovery(ctx.ring_id, members, sort_queue, install_seq);
+        Operational::enter(ctx, new_ring, circulation)
     }
 }
 

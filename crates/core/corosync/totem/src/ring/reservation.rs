@@ -93,7 +93,9 @@ impl Reservation {
         // Each later incarnation reserves at least `AHEAD` further, so it selects another class.
         let class = 4 * (end / AHEAD % CLASSES) + 3;
         let candidate = max_seen - max_seen % STEP + class;
-        if candidate > max_seen { candidate } else { candidate + STEP }
+        let seq = if candidate > max_seen { candidate } else { candidate + STEP };
+        debug_assert!(max_seen < seq && seq <= max_seen + STEP && seq % STEP == class);
+        seq
     }
 
     fn end(&self) -> u64 {
@@ -142,6 +144,7 @@ impl Reservation {
     /// Starts a write if one is needed and none is pending, so that writes cannot pile up on a disk
     /// that hangs.
     fn start_write(&mut self) -> Option<ReservationWrite> {
+        debug_assert!(self.durable_end <= self.wanted_end);
         if self.pending.is_some() || self.wanted_end <= self.durable_end {
             return None;
         }

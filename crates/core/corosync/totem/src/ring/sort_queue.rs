@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use sansio::cluster::{Node, RingId};
 
 use crate::message::Mcast;
-use crate::seq::before;
+use crate::seq::{before, before_or_at, earlier};
 
 /// The number of sequence numbers that a sort queue can hold, which is the same as upstream's. Flow
 /// control keeps every member's queue within it.
@@ -80,6 +80,8 @@ impl SortQueue {
         while before(self.aru, self.high_seq) && self.get(self.aru.wrapping_add(1)).is_some() {
             self.aru = self.aru.wrapping_add(1);
         }
+        debug_assert!(self.is_consistent());
+        debug_assert!(self.get(self.aru.wrapping_add(1)).is_none(), "the aru stops only at a gap");
     }
 
     /// Counts one more visit at which `seq` is missing, and returns the total. Returns 0 if the
@@ -110,6 +112,13 @@ impl SortQueue {
         if before(self.high_seq, seq) {
             self.high_seq = seq;
         }
+        debug_assert!(self.is_consistent());
+    }
+
+    /// Whether the invariant in the type's documentation holds.
+    fn is_consistent(&self) -> bool {
+        let offset = |seq: u32| seq.wrapping_sub(self.released());
+        offset(self.aru) <= offset(self.high_seq) && offset(self.high_seq) <= QUEUE_SPAN
     }
 
     fn index(&self, seq: u32) -> Option<usize> {
@@ -145,6 +154,21 @@ impl RingState {
         Self { id, members: BTreeSet::new(), sort_queue, delivered: 0, safe_seq: 0 }
     }
 
+    /// A newly installed ring. It starts after the messages of the recovery, which end at
+    /// `install_seq` and which every member has received.
+    pub(crate) fn after_recovery(
+        id: RingId,
+        members: BTreeSet<Node>,
+        mut sort_queue: SortQueue,
+        install_seq: u32,
+    ) -> Self {
+        let has_received_all = before_or_at(install_seq, sort_queue.aru);
+        sort_queue.release_to(install_seq);
+        let ring = Self { id, members, sort_queue, delivered: install_seq, safe_seq: install_seq };
+        debug_assert!(!has_received_all || ring.is_consistent());
+        ring
+    }
+
     /// Stores a member's message, and returns whether it is new.
     ///
     /// [TOTEM-2] A message from any other node is dropped. Partial messages are freed when their
@@ -158,13 +182,16 @@ impl RingState {
     /// [TOTEM-4] Messages are delivered in sequence order, without gaps. [TOTEM-5] A safe message,
     /// and so everything after it, waits until every member has received it.
     pub(crate) fn next_in_order(&mut self) -> Option<Mcast> {
+        let was_consistent = cfg!(debug_assertions) && self.is_consistent();
+        let skips_all_gaps = sansio::mutant::active("TOTEM-4/remove");
+        let skips_one_gap = sansio::mutant::active("TOTEM-4/weaken");
         let mut seq = self.delivered.wrapping_add(1);
-        if sansio::mutant::active("TOTEM-4/remove") {
+        if skips_all_gaps {
             while before(seq, self.sort_queue.high_seq) && self.sort_queue.get(seq).is_none() {
                 seq = seq.wrapping_add(1);
             }
         }
-        if sansio::mutant::active("TOTEM-4/weaken") && self.sort_queue.get(seq).is_none() {
+        if skips_one_gap && self.sort_queue.get(seq).is_none() {
             seq = seq.wrapping_add(1);
         }
         let mcast = self.sort_queue.get(seq)?;
@@ -174,7 +201,29 @@ impl RingState {
         }
         let mcast = mcast.clone();
         self.delivered = seq;
+        debug_assert!(
+            !was_consistent || self.is_consistent() || skips_all_gaps || skips_one_gap,
+            "a message beyond the aru was delivered"
+        );
         Some(mcast)
+    }
+
+    /// [TOTEM-5] Advances `safe_seq`, given the token's aru at this visit and at the previous one.
+    ///
+    /// Between two visits the token has passed every member, and each has lowered the aru to its
+    /// own. All members therefore have the messages up to the lower of the two values. None of
+    /// these can be requested again, so those that have been delivered are released.
+    pub(crate) fn advance_safe(&mut self, token_aru: u32, previous_token_aru: u32) {
+        let was_consistent = cfg!(debug_assertions) && self.is_consistent();
+        let trusts_one_visit = sansio::mutant::active("TOTEM-5/weaken");
+        let ring_aru =
+            if trusts_one_visit { token_aru } else { earlier(token_aru, previous_token_aru) };
+        let safe_seq = earlier(ring_aru, self.sort_queue.aru);
+        if before(self.safe_seq, safe_seq) {
+            self.safe_seq = safe_seq;
+        }
+        self.sort_queue.release_to(earlier(self.safe_seq, self.delivered));
+        debug_assert!(!was_consistent || self.is_consistent());
     }
 
     /// [TOTEM-6] Returns the next message of a transitional member, skipping gaps that recovery
@@ -195,6 +244,20 @@ impl RingState {
         }
         None
     }
+
+    /// Whether `delivered` and `safe_seq` both lie between the last released message and the aru,
+    /// and the aru is at the first gap. Nothing is then released too early or delivered out of
+    /// order.
+    ///
+    /// A forged token can make recovery install a ring for which this is false, so the assertions
+    /// check that each step preserves it. It need not hold after the transitional configuration.
+    fn is_consistent(&self) -> bool {
+        let (released, aru) = (self.sort_queue.released(), self.sort_queue.aru);
+        let is_in_bounds = |seq| before_or_at(released, seq) && before_or_at(seq, aru);
+        is_in_bounds(self.delivered)
+            && is_in_bounds(self.safe_seq)
+            && self.sort_queue.get(aru.wrapping_add(1)).is_none()
+    }
 }
 
 #[cfg(test)]
@@ -202,7 +265,7 @@ mod tests {
     use super::*;
     use crate::message::McastHeader;
 
-    fn on_mcast(seq: u32, safe: bool) -> Mcast {
+    fn mcast(seq: u32, safe: bool) -> Mcast {
         let ring = RingId { rep: Node(1), seq: 4 };
         let node = Node(1 + seq % 2);
         let fields = McastHeader { node, ring, seq, number: 0, safe, encapsulated: false };

@@ -19,7 +19,7 @@ impl Totem {
     /// Retransmits the token and sends a hold cancel at once, because recent datagrams may have
     /// been lost.
     pub fn retransmit_now(&mut self, now: Now) {
-        if self.ctx.timers.deadline(Timer::Retransmit).is_some() {
+        if self.ctx.is_armed(Timer::Retransmit) {
             self.ctx.timers.arm(Timer::Retransmit, now.mono);
         }
         if let Phase::Operational(operational) = &mut self.phase {
