@@ -7,7 +7,7 @@ use std::time::Instant;
 use sansio::edge::{Channel, Conn, Frame};
 
 use super::brake::Brake;
-use super::calm::Pace;
+use super::polled::Pace;
 use super::config::Limits;
 use super::queue::{Message, Pressure, Queue};
 use crate::access::Peer;

@@ -7,7 +7,7 @@
 
 mod accept;
 mod brake;
-mod calm;
+mod polled;
 mod config;
 mod connection;
 mod handshake;
