@@ -10,12 +10,12 @@ use zeroize::Zeroizing;
 
 const O_NONBLOCK: i32 = nix::libc::O_NONBLOCK;
 
-/// Shortest key in bytes, as corosync-keygen allows.
+/// The minimum key length in bytes, which is the same as corosync-keygen's.
 pub const MIN_LEN: usize = 128;
-/// Longest key in bytes; of a longer file the reference reads so much.
+/// The maximum key length in bytes. Like upstream, Systole reads only this much of a longer file.
 pub const MAX_LEN: usize = 4096;
 
-/// The secret that the nodes of a cluster share; wiped on drop, never printed.
+/// The secret that the nodes of a cluster share. It is wiped on drop, and never printed.
 #[derive(Clone)]
 pub struct Authkey {
     bytes: Zeroizing<Vec<u8>>,
@@ -27,29 +27,30 @@ impl fmt::Debug for Authkey {
     }
 }
 
-/// Why a key cannot be used. The daemon does not start then: it never falls back
-/// to clear datagrams.
+/// Why a key cannot be used. The daemon then refuses to start, and never falls back to clear text.
 #[derive(Debug)]
 pub enum KeyError {
     /// The file cannot be read.
     Unreadable(PathBuf, io::Error),
     /// It is no regular file: reading it could wait for ever.
-    NoFile(PathBuf),
+    NotRegularFile(PathBuf),
     /// It is shorter than [`MIN_LEN`]: so many bytes.
-    Short(PathBuf, usize),
+    TooShort(PathBuf, usize),
 }
 
 impl fmt::Display for KeyError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unreadable(path, why) => write!(
+            Self::Unreadable(path, error) => write!(
                 f,
-                "Could not open {}: {why}; copy the key from another node or create one with \
+                "Could not open {}: {error}; copy the key from another node or create one with \
                  corosync-keygen",
                 path.display()
             ),
-            Self::NoFile(path) => write!(f, "the key {} is not a regular file", path.display()),
-            Self::Short(path, len) => write!(
+            Self::NotRegularFile(path) => {
+                write!(f, "the key {} is not a regular file", path.display())
+            }
+            Self::TooShort(path, len) => write!(
                 f,
                 "Could only read {} bits of minimum {} bits from {}; create a key with \
                  corosync-keygen",
@@ -63,56 +64,58 @@ impl fmt::Display for KeyError {
 
 impl std::error::Error for KeyError {}
 
-/// A loaded key, and what the administrator should be told about its file.
+/// A key that was read from a file.
 #[derive(Debug)]
+#[deprecated = "later:Loaded=LoadedKey"]
 pub struct Loaded {
-    /// The key.
     pub key: Authkey,
     /// A warning with the remedy, if the key is trivial or other users have access to it.
     pub warning: Option<String>,
 }
 
 impl Authkey {
-    /// Judges key material that does not come from a file.
+    /// Validates a key that is given as `totem.key` in corosync.conf.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyError> {
-        Self::judge(Path::new("totem.key"), bytes)
+        Self::validated(Path::new("totem.key"), bytes)
     }
 
-    /// What is beyond [`MAX_LEN`] does not count.
-    fn judge(place: &Path, bytes: &[u8]) -> Result<Self, KeyError> {
+    /// Bytes beyond [`MAX_LEN`] are ignored.
+    fn validated(source: &Path, bytes: &[u8]) -> Result<Self, KeyError> {
         let bytes = &bytes[..bytes.len().min(MAX_LEN)];
         if bytes.len() < MIN_LEN {
-            return Err(KeyError::Short(place.to_path_buf(), bytes.len()));
+            return Err(KeyError::TooShort(source.to_path_buf(), bytes.len()));
         }
         Ok(Self { bytes: Zeroizing::new(bytes.to_vec()) })
     }
 
-    /// Reads the file at `path`; besides root, `owner` (hacluster) may own it.
+    /// Reads the key file at `path`. It may belong to root or to `owner`, which is hacluster.
     ///
-    /// The checks are made on the open file, not on the name.
+    /// The checks apply to the open file instead of the path, so the file cannot be swapped in
+    /// between.
     pub fn load(path: &Path, owner: Option<u32>) -> Result<Loaded, KeyError> {
-        let unreadable = |why| KeyError::Unreadable(path.to_path_buf(), why);
-        // A FIFO in its place must not hold the start up.
+        let unreadable = |error| KeyError::Unreadable(path.to_path_buf(), error);
+        // Without `O_NONBLOCK`, a FIFO at this path would block the startup.
         let file = OpenOptions::new().read(true).custom_flags(O_NONBLOCK).open(path);
         let file = file.map_err(unreadable)?;
         let meta = file.metadata().map_err(unreadable)?;
         if !meta.is_file() {
-            return Err(KeyError::NoFile(path.to_path_buf()));
+            return Err(KeyError::NotRegularFile(path.to_path_buf()));
         }
-        // With room to spare: growing would leave copies behind.
+        // Allocate more than enough, because a reallocation would leave an unwiped copy of the key.
         let mut bytes = Zeroizing::new(Vec::with_capacity(2 * MAX_LEN));
         file.take(MAX_LEN as u64).read_to_end(&mut bytes).map_err(unreadable)?;
-        let key = Self::judge(path, &bytes)?;
-        let warning = key.weakness(path).or_else(|| exposure(path, &meta, owner));
+        let key = Self::validated(path, &bytes)?;
+        let warning = key.weakness(path).or_else(|| permission_warning(path, &meta, owner));
         Ok(Loaded { key, warning })
     }
 
-    /// A warning if the key is trivial. `place` is where it came from.
-    pub fn weakness(&self, place: &Path) -> Option<String> {
+    /// A warning if the key is one repeated byte. `source` names its origin.
+    #[deprecated = "later:weakness=weakness_warning"]
+    pub fn weakness(&self, source: &Path) -> Option<String> {
         // A key from corosync.conf ends with a NUL.
         self.bytes.iter().rev().skip(1).all(|byte| *byte == self.bytes[0]).then(|| {
-            let place = place.display();
-            format!("the key {place} is one byte repeated; create a key with corosync-keygen")
+            let source = source.display();
+            format!("the key {source} is one byte repeated; create a key with corosync-keygen")
         })
     }
 
@@ -123,7 +126,7 @@ impl Authkey {
         tag.as_ref().iter().take(8).fold(0, |all, byte| all << 8 | u64::from(*byte))
     }
 
-    /// Whether both are the same bytes; takes as long wherever they differ.
+    /// Compares two keys in a time that does not depend on where they differ.
     pub fn is_same(&self, other: &Self) -> bool {
         let (a, b) = (&self.bytes, &other.bytes);
         a.len() == b.len() && a.iter().zip(b.iter()).fold(0, |all, (a, b)| all | (a ^ b)) == 0
@@ -135,7 +138,7 @@ impl Authkey {
 }
 
 /// A warning if users other than root and `owner` can replace or read the key file.
-fn exposure(path: &Path, meta: &Metadata, owner: Option<u32>) -> Option<String> {
+fn permission_warning(path: &Path, meta: &Metadata, owner: Option<u32>) -> Option<String> {
     let (path, uid, mode) = (path.display(), meta.uid(), meta.mode());
     if mode & 0o002 != 0 || (mode & 0o020 != 0 && meta.gid() != 0) {
         Some(format!(
@@ -160,7 +163,7 @@ mod tests {
 
     use super::*;
 
-    /// A file that is gone when the test is over.
+    /// A temporary file, which is removed on drop.
     struct Temp(PathBuf);
 
     impl Temp {
@@ -183,7 +186,7 @@ mod tests {
     }
 
     fn load(file: &Temp) -> Result<Loaded, KeyError> {
-        // The tests own what they write, whoever runs them.
+        // The test's files belong to the user that runs it.
         Authkey::load(&file.0, Some(nix::unistd::getuid().as_raw()))
     }
 
@@ -209,13 +212,14 @@ mod tests {
 
     #[test]
     fn no_key_is_an_error_with_a_remedy() {
-        let why = |content: &[u8], name: &str| load(&Temp::new(name, content, 0o400)).unwrap_err();
-        assert!(matches!(why(&material(127), "short"), KeyError::Short(_, 127)));
-        assert!(matches!(why(&[], "empty"), KeyError::Short(_, 0)));
+        let error =
+            |content: &[u8], name: &str| load(&Temp::new(name, content, 0o400)).unwrap_err();
+        assert!(matches!(error(&material(127), "short"), KeyError::TooShort(_, 127)));
+        assert!(matches!(error(&[], "empty"), KeyError::TooShort(_, 0)));
         let missing = Authkey::load(Path::new("/nonexistent/authkey"), None).unwrap_err();
         assert!(missing.to_string().contains("corosync-keygen"), "{missing}");
-        let folder = Authkey::load(&std::env::temp_dir(), None).unwrap_err();
-        assert!(matches!(folder, KeyError::NoFile(_)), "{folder}");
+        let directory = Authkey::load(&std::env::temp_dir(), None).unwrap_err();
+        assert!(matches!(directory, KeyError::NotRegularFile(_)), "{directory}");
     }
 
     #[test]

@@ -1,30 +1,32 @@
 //! Encryption and authentication of knet's packets, as libknet does them with NSS or OpenSSL.
 //!
 //! ```text
-//! [16 bytes vector, AES-CBC of the packet | or the clear packet]  HMAC of all that
+//! [16-byte IV and AES-CBC of the packet | or the clear packet]  HMAC of all that
 //! ```
 
 use std::cell::RefCell;
 
 use crate::authkey::Authkey;
-use crate::envelope::Vectors;
-use crate::suite::{BLOCK, Cipher, Hash, Keyed, Mac};
+use crate::envelope::IvPool;
+use crate::suite::{BLOCK, Cipher, Hash, KeyedCipher, Mac};
 
 /// Seals and opens packets under one key, cipher and hash.
 pub struct KnetEnvelope {
     hash: Hash,
     cipher: Cipher,
     mac: Mac,
-    keyed: Keyed,
-    vectors: RefCell<Vectors>,
+    keyed_cipher: KeyedCipher,
+    ivs: RefCell<IvPool>,
 }
 
 impl KnetEnvelope {
-    /// libknet derives nothing: the cipher takes the first bytes of the key, and the MAC all of them.
+    /// libknet derives no keys. The cipher uses the first bytes of the authkey, and the MAC all of
+    /// it.
     pub fn new(key: &Authkey, hash: Hash, cipher: Cipher) -> Self {
-        let keyed = Keyed::new(cipher, key.bytes()).expect("an authkey has at least 128 bytes");
-        let (mac, vectors) = (Mac::new(hash, key.bytes()), RefCell::new(Vectors::new()));
-        Self { hash, cipher, mac, keyed, vectors }
+        let keyed_cipher =
+            KeyedCipher::new(cipher, key.bytes()).expect("an authkey has at least 128 bytes");
+        let (mac, ivs) = (Mac::new(hash, key.bytes()), RefCell::new(IvPool::new()));
+        Self { hash, cipher, mac, keyed_cipher, ivs }
     }
 
     /// Returns `None` if the operating system has no random numbers.
@@ -33,9 +35,9 @@ impl KnetEnvelope {
         if self.cipher == Cipher::None {
             sealed.extend_from_slice(clear);
         } else {
-            let vector = self.vectors.borrow_mut().next()?;
-            sealed.extend_from_slice(&vector);
-            self.keyed.encrypt_onto(&mut sealed, vector, clear);
+            let iv = self.ivs.borrow_mut().next()?;
+            sealed.extend_from_slice(&iv);
+            self.keyed_cipher.encrypt_onto(&mut sealed, iv, clear);
         }
         self.mac.sign_onto(&mut sealed);
         Some(sealed)
@@ -50,8 +52,8 @@ impl KnetEnvelope {
         if self.cipher == Cipher::None {
             return Some(signed.to_vec());
         }
-        let (vector, encrypted) = signed.split_first_chunk()?;
-        self.keyed.decrypt(*vector, encrypted)
+        let (iv, encrypted) = signed.split_first_chunk()?;
+        self.keyed_cipher.decrypt(*iv, encrypted)
     }
 
     /// The length of a sealed packet whose clear text has this length.

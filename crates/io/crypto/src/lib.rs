@@ -1,13 +1,12 @@
-//! Keys, ciphers and MACs of datagrams.
+//! Keys, ciphers and MACs for Corosync's datagrams.
 //!
-//! [`suite`] has the primitives under the names of corosync.conf (`crypto_hash`,
-//! `crypto_cipher`), and [`knet_envelope`] is libknet's construction with them;
-//! [`envelope`] is the construction for udp and udpu, encrypt-then-MAC with the
-//! sender's stamp under the MAC; [`authkey`] loads and judges the key file.
-//! Construction, key derivation and limits: docs/spec/crypto.md.
+//! - [`authkey`] loads and validates the key file.
+//! - [`suite`] has the algorithms that `crypto_hash` and `crypto_cipher` select.
+//! - [`knet_envelope`] is libknet's packet format.
+//! - [`envelope`] is the format for udp and udpu: encrypt-then-MAC, with a stamp against replays.
+//! - [`protector`] combines that with the replay protection of the core crate `datagram-guard`.
 //!
-//! Freshness is not judged here: a verified stamp goes to the core
-//! `datagram-guard`. [`shield`] puts both together for the links of one node.
+//! `docs/spec/crypto.md` has the format, the key derivation and the limits.
 
 pub mod authkey;
 pub mod envelope;
@@ -22,5 +21,5 @@ pub use knet_envelope::KnetEnvelope;
 pub use protector as shield;
 pub use suite::{Cipher, Hash};
 
-/// The mistakes that can be planted.
+/// The mutants that the tests must detect.
 pub const MUTANTS: &[&str] = &["CRYPT-1/remove", "CRYPT-1/weaken"];

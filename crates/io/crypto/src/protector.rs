@@ -1,49 +1,51 @@
-//! All links of one node under one key: what leaves is stamped and sealed, what
-//! comes in is verified, decrypted, and judged by the pure [`Gate`].
+//! Protects all udp or udpu links of one node under one key. Outgoing datagrams are stamped and
+//! sealed. Incoming ones are verified, decrypted and passed to the pure [`DatagramFilter`].
 
 use std::net::IpAddr;
 
-use datagram_guard::{Gate, Refusal, Stamper, Why};
+use datagram_guard::{DatagramFilter, RejectReason, Rejection, Stamper};
 use sansio::Mono;
 
 use crate::envelope::Envelope;
 
-/// Sealing and opening for one life of one node.
+/// Seals and opens datagrams for one incarnation of one node.
+#[deprecated = "later:Shield=DatagramProtector"]
 pub struct Shield {
     envelope: Envelope,
     stamper: Stamper,
-    gate: Gate,
+    filter: DatagramFilter,
 }
 
 impl Shield {
-    /// The node and its life are those of `stamper`, which exists only when the
-    /// life's start is on disk; it sends from `address`.
+    /// `stamper` identifies the node and its incarnation, and exists only once the incarnation's
+    /// start is on disk. `address` is the node's own source address.
     pub fn new(envelope: Envelope, stamper: Stamper, address: IpAddr) -> Self {
-        let gate = Gate::new(stamper.sender(), address);
-        Self { envelope, stamper, gate }
+        let filter = DatagramFilter::new(stamper.sender(), address);
+        Self { envelope, stamper, filter }
     }
 
-    /// A datagram as it travels; None when the numbers of this life are used up
-    /// or the system has no random numbers: nothing may be sent then.
+    /// Stamps and seals a datagram. Returns `None` if the counter is exhausted or the system
+    /// provides no random numbers, in which case nothing may be sent.
     pub fn seal(&mut self, clear: &[u8]) -> Option<Vec<u8>> {
         self.envelope.seal(self.stamper.next_stamp()?, clear)
     }
 
-    /// The clear bytes of a datagram that came from `from`.
+    /// Returns the payload of a datagram from `from`.
     ///
     /// # Errors
-    /// It is refused; nothing of it was believed.
-    pub fn open(&mut self, now: Mono, from: IpAddr, datagram: &[u8]) -> Result<Vec<u8>, Refusal> {
+    /// The datagram is rejected, and has no effect.
+    pub fn open(&mut self, now: Mono, from: IpAddr, datagram: &[u8]) -> Result<Vec<u8>, Rejection> {
         let (stamp, clear) = match self.envelope.open(datagram) {
             Ok((stamp, clear)) => (Ok(stamp), clear),
             Err(why) => (Err(why), Vec::new()),
         };
-        self.gate.judge(now, from, stamp).map(|()| clear)
+        self.filter.check(now, from, stamp).map(|()| clear)
     }
 
-    /// How many datagrams were refused, by reason.
-    pub fn refused(&self) -> impl Iterator<Item = (Why, u64)> + '_ {
-        self.gate.refused()
+    /// The number of rejected datagrams for each reason.
+    #[deprecated = "later:refused=rejection_counts"]
+    pub fn refused(&self) -> impl Iterator<Item = (RejectReason, u64)> + '_ {
+        self.filter.rejection_counts()
     }
 }
 
@@ -56,7 +58,7 @@ mod tests {
     use crate::authkey::Authkey;
     use crate::suite::{Cipher, Hash};
 
-    fn shield(node: u32, seed: u8) -> Shield {
+    fn protector(node: u32, seed: u8) -> Shield {
         let bytes: Vec<u8> = (0..=255).map(|n: u8| n.wrapping_mul(31) ^ seed).collect();
         let key = Authkey::from_bytes(&bytes).unwrap();
         let envelope = Envelope::new(&key, Hash::Sha256, Cipher::Aes256);
@@ -70,27 +72,27 @@ mod tests {
 
     #[test]
     fn only_what_a_peer_sealed_comes_through_and_once() {
-        let (mut a, mut b, mut stranger) = (shield(1, 0), shield(2, 0), shield(3, 9));
+        let (mut a, mut b, mut wrong_key) = (protector(1, 0), protector(2, 0), protector(3, 9));
         let mut open = |from: u32, datagram: &[u8]| {
-            b.open(Mono(1), address(from), datagram).map_err(|refusal| refusal.why)
+            b.open(Mono(1), address(from), datagram).map_err(|rejection| rejection.why)
         };
         let sealed = a.seal(b"token").unwrap();
         assert_eq!(open(1, &sealed), Ok(b"token".to_vec()));
-        assert_eq!(open(1, &sealed), Err(Why::Repeated));
-        assert_eq!(open(3, &stranger.seal(b"token").unwrap()), Err(Why::InvalidDigest));
-        assert_eq!(open(1, b"token"), Err(Why::NotAuthenticated));
+        assert_eq!(open(1, &sealed), Err(RejectReason::Repeated));
+        assert_eq!(open(3, &wrong_key.seal(b"token").unwrap()), Err(RejectReason::InvalidDigest));
+        assert_eq!(open(1, b"token"), Err(RejectReason::NotAuthenticated));
         let mut tampered = a.seal(b"token").unwrap();
         tampered[40] ^= 1;
-        assert_eq!(open(1, &tampered), Err(Why::InvalidDigest));
+        assert_eq!(open(1, &tampered), Err(RejectReason::InvalidDigest));
         let refused: Vec<u64> = b.refused().map(|(_, count)| count).collect();
         assert_eq!(refused, [1, 2, 0, 1, 0, 0, 0]);
     }
 
     #[test]
     fn what_a_node_sent_cannot_be_sent_back_to_it() {
-        let mut a = shield(1, 0);
+        let mut a = protector(1, 0);
         let sealed = a.seal(b"join").unwrap();
         let why = a.open(Mono(1), address(2), &sealed).unwrap_err().why;
-        assert_eq!(why, Why::Own);
+        assert_eq!(why, RejectReason::Own);
     }
 }

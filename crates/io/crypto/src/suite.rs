@@ -7,7 +7,7 @@ use ring::hmac as ring_hmac;
 /// `crypto_hash`: the MAC is HMAC with this hash, not truncated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hash {
-    /// `md5`: 16 bytes; for old files, not for new ones.
+    /// `md5`: 16 bytes. It is supported for existing configurations, and not recommended.
     Md5,
     /// `sha1`: 20 bytes.
     Sha1,
@@ -24,11 +24,8 @@ pub enum Hash {
 pub enum Cipher {
     /// `none`: authenticated only.
     None,
-    /// `aes128`.
     Aes128,
-    /// `aes192`.
     Aes192,
-    /// `aes256`.
     Aes256,
 }
 
@@ -36,8 +33,8 @@ pub enum Cipher {
 pub const BLOCK: usize = 16;
 
 impl Hash {
-    /// The hash of a name in corosync.conf; None also for `none`, which is no
-    /// authentication at all.
+    /// Parses a `crypto_hash` value. It also returns `None` for `none`, which disables
+    /// authentication.
     pub fn from_name(name: &str) -> Option<Self> {
         match name {
             "md5" => Some(Self::Md5),
@@ -73,7 +70,7 @@ impl Hash {
 }
 
 impl Cipher {
-    /// The cipher of a name in corosync.conf.
+    /// Parses a `crypto_cipher` value.
     pub fn from_name(name: &str) -> Option<Self> {
         match name {
             "none" => Some(Self::None),
@@ -104,7 +101,8 @@ impl Cipher {
         }
     }
 
-    /// How much longer `len` bytes become: the vector and the padding.
+    /// The number of bytes that encryption adds to `len` bytes: the initialization vector and the
+    /// padding.
     pub fn overhead(self, len: usize) -> usize {
         if self == Self::None { 0 } else { BLOCK + BLOCK - len % BLOCK }
     }
@@ -122,7 +120,7 @@ enum MacKey {
 }
 
 impl Mac {
-    /// Prepares the MAC with `key`, of any length.
+    /// `key` may have any length.
     pub fn new(hash: Hash, key: &[u8]) -> Self {
         let algorithm = match hash {
             Hash::Md5 => {
@@ -137,7 +135,7 @@ impl Mac {
         Self { hash, key: MacKey::Ring(ring_hmac::Key::new(algorithm, key)) }
     }
 
-    /// Appends to `bytes` their MAC, [`Hash::mac_len`] bytes long.
+    /// Appends the MAC of `bytes` to them. It has [`Hash::mac_len`] bytes.
     pub fn sign_onto(&self, bytes: &mut Vec<u8>) {
         match &self.key {
             MacKey::Ring(key) => {
@@ -152,8 +150,8 @@ impl Mac {
         }
     }
 
-    /// Whether `mac` is the whole MAC of `bytes`, in constant time; a shorter or
-    /// empty one never is.
+    /// Checks in constant time that `mac` is the MAC of `bytes`. A truncated or empty MAC never
+    /// verifies.
     pub fn verify(&self, bytes: &[u8], mac: &[u8]) -> bool {
         if mac.len() != self.hash.mac_len() {
             return false;
@@ -168,22 +166,22 @@ impl Mac {
     }
 }
 
-/// A cipher with its key, expanded once; wiped on drop.
-pub struct Keyed {
+/// A cipher whose key schedule is computed once, and wiped on drop.
+pub struct KeyedCipher {
     cipher: Cipher,
-    key: Expanded,
+    key: RoundKeys,
 }
 
-/// Both directions' round keys.
-enum Expanded {
+/// The round keys for encryption and for decryption.
+enum RoundKeys {
     None,
     Aes128(Box<(aes::Aes128Enc, aes::Aes128Dec)>),
     Aes192(Box<(aes::Aes192Enc, aes::Aes192Dec)>),
     Aes256(Box<(aes::Aes256Enc, aes::Aes256Dec)>),
 }
 
-impl Keyed {
-    /// Takes the first [`Cipher::key_len`] bytes of `key`; None when it is shorter.
+impl KeyedCipher {
+    /// Uses the first [`Cipher::key_len`] bytes of `key`, and returns `None` if it is shorter.
     pub fn new(cipher: Cipher, key: &[u8]) -> Option<Self> {
         let key = key.get(..cipher.key_len())?;
         macro_rules! expanded {
@@ -192,19 +190,25 @@ impl Keyed {
             };
         }
         let key = match cipher {
-            Cipher::None => Expanded::None,
-            Cipher::Aes128 => Expanded::Aes128(Box::new(expanded!(aes::Aes128Enc, aes::Aes128Dec))),
-            Cipher::Aes192 => Expanded::Aes192(Box::new(expanded!(aes::Aes192Enc, aes::Aes192Dec))),
-            Cipher::Aes256 => Expanded::Aes256(Box::new(expanded!(aes::Aes256Enc, aes::Aes256Dec))),
+            Cipher::None => RoundKeys::None,
+            Cipher::Aes128 => {
+                RoundKeys::Aes128(Box::new(expanded!(aes::Aes128Enc, aes::Aes128Dec)))
+            }
+            Cipher::Aes192 => {
+                RoundKeys::Aes192(Box::new(expanded!(aes::Aes192Enc, aes::Aes192Dec)))
+            }
+            Cipher::Aes256 => {
+                RoundKeys::Aes256(Box::new(expanded!(aes::Aes256Enc, aes::Aes256Dec)))
+            }
         };
         Some(Self { cipher, key })
     }
 
-    /// Appends to `out` the ciphertext of `clear` under the vector `iv`.
+    /// Appends the ciphertext of `clear` to `out`.
     pub fn encrypt_onto(&self, out: &mut Vec<u8>, iv: [u8; BLOCK], clear: &[u8]) {
         let at = out.len();
         out.extend_from_slice(clear);
-        // Padding is there always, so that a whole last block is not taken for it.
+        // PKCS#7 always adds padding, so that the end of a full last block is not mistaken for it.
         let padding = if self.cipher == Cipher::None { 0 } else { BLOCK - clear.len() % BLOCK };
         out.resize(at + clear.len() + padding, 0);
         macro_rules! with {
@@ -215,15 +219,15 @@ impl Keyed {
             }};
         }
         match &self.key {
-            Expanded::None => {}
-            Expanded::Aes128(keys) => with!(keys),
-            Expanded::Aes192(keys) => with!(keys),
-            Expanded::Aes256(keys) => with!(keys),
+            RoundKeys::None => {}
+            RoundKeys::Aes128(keys) => with!(keys),
+            RoundKeys::Aes192(keys) => with!(keys),
+            RoundKeys::Aes256(keys) => with!(keys),
         }
     }
 
-    /// The clear bytes; None when the padding is wrong, which behind a verified
-    /// MAC only a key holder can bring about.
+    /// Returns `None` if the padding is invalid. After the MAC has verified, only a key holder can
+    /// cause that.
     pub fn decrypt(&self, iv: [u8; BLOCK], sealed: &[u8]) -> Option<Vec<u8>> {
         macro_rules! with {
             ($keys:ident) => {
@@ -233,10 +237,10 @@ impl Keyed {
             };
         }
         match &self.key {
-            Expanded::None => Some(sealed.to_vec()),
-            Expanded::Aes128(keys) => with!(keys),
-            Expanded::Aes192(keys) => with!(keys),
-            Expanded::Aes256(keys) => with!(keys),
+            RoundKeys::None => Some(sealed.to_vec()),
+            RoundKeys::Aes128(keys) => with!(keys),
+            RoundKeys::Aes192(keys) => with!(keys),
+            RoundKeys::Aes256(keys) => with!(keys),
         }
     }
 }
@@ -250,7 +254,7 @@ mod tests {
         digits.chunks(2).map(|pair| u8::try_from(pair[0] * 16 + pair[1]).unwrap()).collect()
     }
 
-    /// The MAC alone.
+    /// The MAC of `text`, without the text.
     fn signed(mac: &Mac, text: &[u8]) -> Vec<u8> {
         let mut bytes = text.to_vec();
         mac.sign_onto(&mut bytes);
@@ -312,7 +316,7 @@ mod tests {
             ),
         ];
         for (cipher, key, expected) in cases {
-            let keyed = Keyed::new(cipher, &hex(key)).unwrap();
+            let keyed = KeyedCipher::new(cipher, &hex(key)).unwrap();
             let mut sealed = Vec::new();
             keyed.encrypt_onto(&mut sealed, iv, &clear);
             assert_eq!(sealed[..16], hex(expected), "{}", cipher.name());
@@ -323,7 +327,7 @@ mod tests {
 
     #[test]
     fn a_short_key_is_refused() {
-        assert!(Keyed::new(Cipher::Aes256, &[1; 31]).is_none());
-        assert!(Keyed::new(Cipher::Aes256, &[1; 32]).is_some());
+        assert!(KeyedCipher::new(Cipher::Aes256, &[1; 31]).is_none());
+        assert!(KeyedCipher::new(Cipher::Aes256, &[1; 32]).is_some());
     }
 }

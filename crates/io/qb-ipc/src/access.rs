@@ -1,4 +1,4 @@
-//! Who may connect, and to whom we talk.
+//! Access control: which clients a server accepts, and which servers a client trusts.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -6,17 +6,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use sansio::edge::Credentials;
 
-/// A client that wants to connect, as the kernel describes it.
+/// The identity of a connecting client, as the kernel reports it.
 ///
-/// libqb knows the credentials alone, taken from the control message that comes
-/// with the connection request. Here user or group 0 counts only if the socket
-/// itself was made with it, too (`SO_PEERCRED`), so that a socket handed to a
-/// privileged process lends nothing. The supplementary groups (`SO_PEERGROUPS`)
-/// let members of a group in who have another primary one, as file permissions do
-/// with libqb.
+/// libqb uses only the credentials in the control message that accompanies the connection request.
+/// Here, user or group 0 counts only if the socket was also created with it (`SO_PEERCRED`), so
+/// passing a socket to a privileged process gains nothing. The supplementary groups
+/// (`SO_PEERGROUPS`) admit a group's members that have another primary group, as file permissions
+/// do with libqb.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Peer {
-    /// Process, user and group.
     pub credentials: Credentials,
     /// Supplementary groups.
     pub groups: Vec<u32>,
@@ -36,116 +34,113 @@ impl fmt::Display for Peer {
     }
 }
 
-/// What an accepted client's files look like; `None` leaves what the server's
-/// process gives new files.
+/// The owner and mode of an accepted client's files, like libqb's `qb_ipcs_connection_auth_set`.
+/// `None` keeps the ID with which the server creates files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Grant {
-    /// Their owner.
+pub struct FileAccess {
     pub uid: Option<u32>,
-    /// Their group.
     pub gid: Option<u32>,
-    /// Their permission bits.
     pub mode: u32,
 }
 
-impl Grant {
-    /// libqb's default: the client's own, and nobody else's.
-    pub fn own(peer: &Peer) -> Self {
+impl FileAccess {
+    /// libqb's default: the files belong to the client, and no other user has access.
+    pub fn client_only(peer: &Peer) -> Self {
         let Credentials { uid, gid, .. } = peer.credentials;
         Self { uid: Some(uid), gid: Some(gid), mode: 0o600 }
     }
 }
 
-/// The error number, positive, that a refused client gets to see.
+/// The positive error number that a refused client receives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Refusal(pub i32);
 
 impl Refusal {
     /// The client may not connect.
     pub const DENIED: Self = Self(libc::EACCES);
-    /// The service is not ready; libraries of Corosync try again.
+    /// The service is not ready yet. Corosync's client libraries retry.
     pub const NOT_READY: Self = Self(libc::EAGAIN);
-    /// The service ends.
-    pub const ENDING: Self = Self(libc::ECONNREFUSED);
+    /// The service is shutting down.
+    pub const SHUTTING_DOWN: Self = Self(libc::ECONNREFUSED);
     /// This is a Pacemaker Remote node, and the service is not available on it.
     pub const REMOTE_NODE: Self = Self(libc::EREMOTEIO);
 }
 
-/// Decides about each client, before anything is made for it.
-pub type Rule = Box<dyn FnMut(&Peer) -> Result<Grant, Refusal> + Send>;
+/// Accepts or refuses each client, before any file is created for it.
+#[deprecated = "later:Rule=AccessRule"]
+pub type Rule = Box<dyn FnMut(&Peer) -> Result<FileAccess, Refusal> + Send>;
 
-/// Everybody may connect and gets files of his own.
+/// Accepts every client, and gives it sole access to its files.
 pub fn allow_all() -> Rule {
-    Box::new(|peer| Ok(Grant::own(peer)))
+    Box::new(|peer| Ok(FileAccess::client_only(peer)))
 }
 
-/// Corosync's rule: user 0, group 0, and whom `table` names.
+/// Corosync's rule: accepts user 0, group 0, and the users and groups in `table`.
 pub fn corosync_rule(table: UidGidTable) -> Rule {
     Box::new(move |peer| {
         let Credentials { uid, gid, .. } = peer.credentials;
-        let allowed = uid == 0 || gid == 0 || table.names(uid, gid);
-        if allowed { Ok(Grant::own(peer)) } else { Err(Refusal::DENIED) }
+        let allowed = uid == 0 || gid == 0 || table.allows(uid, gid);
+        if allowed { Ok(FileAccess::client_only(peer)) } else { Err(Refusal::DENIED) }
     })
 }
 
-/// Pacemaker's rule: user 0, the cluster's user, and members of its group.
+/// Pacemaker's rule: accepts user 0, the cluster user, and the members of the cluster group.
 ///
-/// Its daemons accept anybody and give the files to the group, so that the file
-/// system refuses strangers; here they are refused at the door. Owners and modes
-/// are the client's own for user 0, else the server's with the cluster's group and 0660.
-/// Unlike upstream's, the files of the cluster's user are closed to the group: the daemons'
-/// connections carry the whole CIB, whatever its ACLs say.
+/// Upstream's daemons accept every client and rely on file permissions to keep unauthorized users
+/// out. This rule refuses them in the handshake. The files of user 0 are its own, and those of a
+/// group member belong to the server and the cluster group, with mode 0660. Unlike upstream's, the
+/// files of the cluster user are closed to the group, because the connections between the daemons
+/// carry the whole CIB regardless of ACLs.
 pub fn pacemaker_rule(cluster_uid: u32, cluster_gid: u32) -> Rule {
     Box::new(move |peer| match peer.credentials.uid {
-        0 => Ok(Grant::own(peer)),
+        0 => Ok(FileAccess::client_only(peer)),
         uid if uid == cluster_uid => {
-            Ok(Grant { uid: Some(uid), gid: Some(cluster_gid), mode: 0o600 })
+            Ok(FileAccess { uid: Some(uid), gid: Some(cluster_gid), mode: 0o600 })
         }
         _ if peer.is_member_of(cluster_gid) => {
-            Ok(Grant { uid: None, gid: Some(cluster_gid), mode: 0o660 })
+            Ok(FileAccess { uid: None, gid: Some(cluster_gid), mode: 0o660 })
         }
         _ => Err(Refusal::DENIED),
     })
 }
 
-/// Users and groups that may connect to Corosync's services: the keys
-/// `uidgid.*` of its cmap. Clones share one table, which may change at any time.
+/// The users and groups that may connect to Corosync's services, from the cmap keys `uidgid.*`.
+/// Clones share one table, which may change at any time.
 #[derive(Clone, Debug, Default)]
-pub struct UidGidTable(Arc<Mutex<Named>>);
+pub struct UidGidTable(Arc<Mutex<AllowedIds>>);
 
 #[derive(Debug, Default)]
-struct Named {
+struct AllowedIds {
     uids: BTreeSet<u32>,
     gids: BTreeSet<u32>,
 }
 
 impl UidGidTable {
-    /// Names a user or no longer.
+    /// Adds or removes a user.
     pub fn set_uid(&self, uid: u32, allowed: bool) {
-        change(&mut self.lock().uids, uid, allowed);
+        set_membership(&mut self.lock().uids, uid, allowed);
     }
 
-    /// Names a group or no longer; primary groups alone count.
+    /// Adds or removes a group. Only a client's primary group is compared with it.
     pub fn set_gid(&self, gid: u32, allowed: bool) {
-        change(&mut self.lock().gids, gid, allowed);
+        set_membership(&mut self.lock().gids, gid, allowed);
     }
 
-    /// Whether the table names this user.
     pub fn has_uid(&self, uid: u32) -> bool {
         self.lock().uids.contains(&uid)
     }
 
-    fn names(&self, uid: u32, gid: u32) -> bool {
-        let named = self.lock();
-        named.uids.contains(&uid) || named.gids.contains(&gid)
+    fn allows(&self, uid: u32, gid: u32) -> bool {
+        let allowed = self.lock();
+        allowed.uids.contains(&uid) || allowed.gids.contains(&gid)
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Named> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, AllowedIds> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-fn change(set: &mut BTreeSet<u32>, id: u32, present: bool) {
+fn set_membership(set: &mut BTreeSet<u32>, id: u32, present: bool) {
     if present {
         set.insert(id);
     } else {
@@ -153,26 +148,21 @@ fn change(set: &mut BTreeSet<u32>, id: u32, present: bool) {
     }
 }
 
-/// Whom a client takes for a genuine server.
+/// The credentials that a client requires of a server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Expectation=TrustedServer"]
 pub enum Expectation {
     /// User or group 0.
     #[default]
     Root,
     /// User or group 0, or this user or group.
-    RootOr {
-        /// A user id.
-        uid: u32,
-        /// A group id.
-        gid: u32,
-    },
-    /// Whoever serves the name: for who looks at the credentials himself before he
-    /// says anything, and for tests.
+    RootOr { uid: u32, gid: u32 },
+    /// Any process that listens on the service's name. This is for callers that check the
+    /// credentials themselves before they send a request, and for tests.
     Anyone,
 }
 
 impl Expectation {
-    /// Whether `server` is one of those expected.
     pub fn accepts(self, server: Credentials) -> bool {
         let Credentials { uid, gid, .. } = server;
         match self {
@@ -197,7 +187,7 @@ mod tests {
         let mut rule = corosync_rule(table.clone());
         assert_eq!(
             rule(&peer(0, 7, &[])).unwrap(),
-            Grant { uid: Some(0), gid: Some(7), mode: 0o600 }
+            FileAccess { uid: Some(0), gid: Some(7), mode: 0o600 }
         );
         assert!(rule(&peer(7, 0, &[])).is_ok());
         assert_eq!(rule(&peer(7, 8, &[0])), Err(Refusal::DENIED));
@@ -214,14 +204,14 @@ mod tests {
     #[test]
     fn pacemaker_lets_members_in_by_any_group() {
         let mut rule = pacemaker_rule(189, 190);
-        let shared = Grant { uid: None, gid: Some(190), mode: 0o660 };
+        let shared = FileAccess { uid: None, gid: Some(190), mode: 0o660 };
         assert_eq!(
             rule(&peer(0, 0, &[])).unwrap(),
-            Grant { uid: Some(0), gid: Some(0), mode: 0o600 }
+            FileAccess { uid: Some(0), gid: Some(0), mode: 0o600 }
         );
         assert_eq!(
             rule(&peer(189, 190, &[])),
-            Ok(Grant { uid: Some(189), gid: Some(190), mode: 0o600 })
+            Ok(FileAccess { uid: Some(189), gid: Some(190), mode: 0o600 })
         );
         assert_eq!(rule(&peer(1000, 190, &[])), Ok(shared));
         assert_eq!(rule(&peer(1000, 1000, &[4, 190])), Ok(shared));

@@ -1,34 +1,34 @@
-//! Arithmetic of libqb's ring buffer, without any memory of its own.
+//! The index arithmetic of libqb's ring buffer, as pure functions.
 //!
-//! The ring is an array of 32-bit words. A chunk is a word with the payload's
-//! length in bytes, a word with its state, and the payload, rounded up to words;
-//! it may wrap around the end.
+//! The ring buffer is an array of 32-bit words. A chunk consists of a word with the payload's
+//! length in bytes, a word with its state (libqb's chunk magic), and the payload, rounded up to
+//! whole words. A chunk may wrap around the end of the array.
 
 use std::fmt;
 
-/// State word of a chunk that may be read.
+/// The state of a chunk that may be read (`QB_RB_CHUNK_MAGIC`).
 pub(crate) const COMMITTED: u32 = 0xA1A1_A1A1;
-/// State word of a chunk that is being written.
+/// The state of a chunk that is being written (`QB_RB_CHUNK_MAGIC_ALLOC`).
 pub(crate) const ALLOCATED: u32 = 0xA110_CED0;
-/// State word of a chunk that has been read.
+/// The state of a chunk that has been read (`QB_RB_CHUNK_MAGIC_DEAD`).
 pub(crate) const CONSUMED: u32 = 0xD0D0_D0D0;
-/// Bytes that a writer keeps free beside the payload.
+/// The number of bytes that must be free in addition to the payload.
 pub(crate) const MARGIN: u64 = 12;
 const HEADER_WORDS: u64 = 2;
 const WORD: u64 = 4;
 
-/// A chunk that may be read.
+/// The position of a valid, committed chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Chunk {
-    /// Word at which the payload begins.
+    /// The index of the payload's first word.
     pub payload: u32,
-    /// Bytes of the payload.
+    /// The payload's length in bytes.
     pub len: u32,
-    /// Word at which the next chunk begins.
+    /// The index of the next chunk's first word.
     pub next: u32,
 }
 
-/// Why there is no chunk to read.
+/// Why a chunk cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChunkError {
     /// The ring is too small for any chunk, or the cursor lies outside.
@@ -49,8 +49,8 @@ impl fmt::Display for ChunkError {
     }
 }
 
-/// Reads the chunk at word `at` of a ring given as bytes; `max` bounds its
-/// payload. The words of the payload lie within the ring, modulo its size.
+/// Decodes the chunk at word `at` of `ring`, allowing a payload of at most `max` bytes. On success
+/// the payload fits into the ring buffer, but may wrap around its end.
 pub fn decode_chunk(ring: &[u8], at: u32, max: u32) -> Result<Chunk, ChunkError> {
     let words = u32::try_from(ring.len() / 4).unwrap_or(u32::MAX);
     if at >= words {
@@ -60,11 +60,12 @@ pub fn decode_chunk(ring: &[u8], at: u32, max: u32) -> Result<Chunk, ChunkError>
         let start = index as usize * 4;
         u32::from_ne_bytes([ring[start], ring[start + 1], ring[start + 2], ring[start + 3]])
     };
-    check(words, at, word(wrap(words, u64::from(at) + 1)), word(at), max)
+    validate(words, at, word(wrap(words, u64::from(at) + 1)), word(at), max)
 }
 
-/// [`decode_chunk`] on two words that have been read already, once.
-pub(crate) fn check(
+/// Validates the two header words of the chunk at `at`, in a ring buffer of `words` words. They are
+/// passed by value, so that a peer cannot change them after the check.
+pub(crate) fn validate(
     words: u32,
     at: u32,
     state: u32,
@@ -81,16 +82,16 @@ pub(crate) fn check(
         return Err(ChunkError::TooLong(len));
     }
     let payload = wrap(words, u64::from(at) + HEADER_WORDS);
-    Ok(Chunk { payload, len, next: step(words, at, len) })
+    Ok(Chunk { payload, len, next: next_chunk_at(words, at, len) })
 }
 
-/// The word after a chunk of `len` bytes at `at`.
-pub(crate) fn step(words: u32, at: u32, len: u32) -> u32 {
+/// The index of the word after a chunk at `at` whose payload has `len` bytes.
+pub(crate) fn next_chunk_at(words: u32, at: u32, len: u32) -> u32 {
     wrap(words, u64::from(at) + HEADER_WORDS + u64::from(len).div_ceil(WORD))
 }
 
-/// Whether a payload of `len` bytes fits between the cursors; `queued` says
-/// whether any chunk waits, which equal cursors leave open.
+/// Whether a payload of `len` bytes fits between the cursors. Equal cursors mean either empty or
+/// full, and `queued` is set if the ring buffer is full.
 pub(crate) fn fits(words: u32, write: u32, read: u32, queued: bool, len: u64) -> bool {
     let (words, write, read) = (u64::from(words), u64::from(write), u64::from(read));
     let free = match write.cmp(&read) {
@@ -102,7 +103,8 @@ pub(crate) fn fits(words: u32, write: u32, read: u32, queued: bool, len: u64) ->
     free * WORD >= len + MARGIN
 }
 
-/// Data bytes of a ring that carries messages of up to `max_msg_size` bytes.
+/// The size in bytes of the data file for messages of up to `max_msg_size` bytes, as libqb computes
+/// it.
 pub(crate) fn data_size(max_msg_size: u32, page_size: usize) -> usize {
     (max_msg_size as usize + 13).next_multiple_of(page_size)
 }
@@ -117,11 +119,11 @@ mod tests {
 
     #[test]
     fn a_chunk_steps_over_header_and_rounded_payload() {
-        assert_eq!(step(100, 0, 0), 2);
-        assert_eq!(step(100, 0, 1), 3);
-        assert_eq!(step(100, 0, 4), 3);
-        assert_eq!(step(100, 97, 5), 1);
-        assert_eq!(step(100, 0, u32::MAX), wrap(100, 2 + (1 << 30)));
+        assert_eq!(next_chunk_at(100, 0, 0), 2);
+        assert_eq!(next_chunk_at(100, 0, 1), 3);
+        assert_eq!(next_chunk_at(100, 0, 4), 3);
+        assert_eq!(next_chunk_at(100, 97, 5), 1);
+        assert_eq!(next_chunk_at(100, 0, u32::MAX), wrap(100, 2 + (1 << 30)));
     }
 
     #[test]
@@ -140,7 +142,7 @@ mod tests {
         for words in [1024_u32, 4096] {
             for len in 0..words * 4 {
                 if fits(words, 5, 5, false, u64::from(len)) {
-                    assert_ne!(step(words, 5, len), 5, "{words} {len}");
+                    assert_ne!(next_chunk_at(words, 5, len), 5, "{words} {len}");
                 }
             }
         }
@@ -148,13 +150,13 @@ mod tests {
 
     #[test]
     fn lies_are_refused() {
-        assert_eq!(check(1024, 1024, COMMITTED, 0, 9), Err(ChunkError::Outside));
-        assert_eq!(check(2, 0, COMMITTED, 0, 9), Err(ChunkError::Outside));
-        assert_eq!(check(1024, 0, CONSUMED, 0, 9), Err(ChunkError::NotCommitted(CONSUMED)));
-        assert_eq!(check(1024, 0, COMMITTED, 10, 9), Err(ChunkError::TooLong(10)));
-        assert_eq!(check(1024, 0, COMMITTED, 4085, 9999), Err(ChunkError::TooLong(4085)));
+        assert_eq!(validate(1024, 1024, COMMITTED, 0, 9), Err(ChunkError::Outside));
+        assert_eq!(validate(2, 0, COMMITTED, 0, 9), Err(ChunkError::Outside));
+        assert_eq!(validate(1024, 0, CONSUMED, 0, 9), Err(ChunkError::NotCommitted(CONSUMED)));
+        assert_eq!(validate(1024, 0, COMMITTED, 10, 9), Err(ChunkError::TooLong(10)));
+        assert_eq!(validate(1024, 0, COMMITTED, 4085, 9999), Err(ChunkError::TooLong(4085)));
         let last = Chunk { payload: 1, len: 4084, next: 1022 };
-        assert_eq!(check(1024, 1023, COMMITTED, 4084, 9999), Ok(last));
+        assert_eq!(validate(1024, 1023, COMMITTED, 4084, 9999), Ok(last));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! What can go wrong for a client, by culprit.
+//! The errors of a client.
 
 use std::fmt;
 use std::io;
@@ -47,7 +47,7 @@ impl Error {
         }
     }
 
-    /// Whether the connection can still be used.
+    /// Whether the connection is unusable after this error.
     pub fn is_fatal(&self) -> bool {
         !matches!(self, Self::Again | Self::TimedOut | Self::TooLong { .. })
     }

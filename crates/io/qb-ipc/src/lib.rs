@@ -1,40 +1,41 @@
-//! The local IPC of libqb, both sides: what Corosync's and Pacemaker's clients
-//! speak to their daemons.
+//! The server and client sides of libqb's IPC, which clients of Corosync and Pacemaker use to reach
+//! the local daemons.
 //!
 //! ```text
-//!  client                                   server
-//!    | -- connection request (stream) -------> |  credentials, allow rule, limits
-//!    | <- connection response, three names --- |  folder and files made for the client
-//!    |                                         |
-//!    | == request channel ===================> |
-//!    | <= response channel =================== |   rings in /dev/shm, or datagram sockets
-//!    | <= event channel ====================== |
-//!    | -- one byte per request (SHM) --------> |   the stream socket lives as long as
-//!    | <- one byte per event (SHM) ----------- |   the connection: liveness and doorbell
+//!   client                                   server
+//!     | -- connection request (stream) -------> |  credentials, access rule, limits
+//!     | <- connection response, three names --- |  directory and files are created
+//!     |                                         |
+//!     | == request channel ===================> |  ring buffers in /dev/shm (SHM),
+//!     | <= response channel =================== |  or datagram sockets (SOCKET)
+//!     | <= event channel ====================== |
+//!     | -- one byte per request (SHM) --------> |  notifications on the stream socket
+//!     | <- one byte per event (SHM) ----------- |
 //! ```
 //!
-//! [`Server`] serves one service on a tokio runtime, [`AsyncClient`] is its
-//! counterpart for daemons, [`BlockingClient`] the one for tools.
+//! The stream socket is libqb's *setup* socket. It stays open for the life of the connection, so
+//! each side sees when the other disconnects. Over SHM it also carries the *notifications* that
+//! wake the receiver of a request or an event.
+//!
+//! [`Server`] serves one service on a tokio runtime. [`AsyncClient`] is the client for daemons, and
+//! [`BlockingClient`] the one for tools.
 //!
 //! Invariants:
-//! - Nothing in a mapped file is believed: each word is read once and checked,
-//!   lengths are bounded by the ring, cursors are our own. A peer that truncates
-//!   its files costs itself the connection (see [`memory`](self) below) and
-//!   nobody else anything.
-//! - A client that is refused owns nothing: the rule is asked before any file
-//!   is made.
-//! - Every queue has a bound; what exceeds it costs the connection.
+//! - The content of a mapped file is untrusted. Each word is read once and validated, lengths are
+//!   bounded by the ring buffer, and each side keeps a private copy of its own cursor. A peer that
+//!   truncates its files loses its connection, and affects no other.
+//! - The access rule runs before any file is created, so a refused client never owns one.
+//! - Every queue is bounded. A client that exceeds a bound is disconnected.
 //!
-//! **Files that a client owns.** The protocol gives the client its ring files,
-//! so it may truncate them while we read, and the kernel answers the next access
-//! with SIGBUS. The crate installs one handler that replaces the damaged mapping
-//! by private zeroes, marks it as torn, and lets the access go on; the code that
-//! made the access finds the mark and ends that connection. Faults elsewhere go
-//! to the handler that was there before.
+//! **Truncated files.** The protocol makes the client the owner of its ring buffer files. It can
+//! therefore truncate them at any time, and the next access raises SIGBUS. This crate installs a
+//! handler that replaces the affected mapping with private zero pages, marks it as truncated, and
+//! resumes the access. The code that made the access then finds the mark and closes that
+//! connection. Any other fault goes to the previously installed handler.
 //!
-//! Sources: behaviour of libqb 2.0.6 to 2.0.10 as observed with its own clients
-//! and servers, its public headers (`qb/qbipcc.h`, `qb/qbipcs.h`, `qb/qbrb.h`),
-//! and where these are silent its source.
+//! Sources: the behaviour of libqb 2.0.6 to 2.0.10 as observed with its own clients and servers,
+//! its public headers (`qb/qbipcc.h`, `qb/qbipcs.h`, `qb/qbrb.h`), and its source code where these
+//! are silent.
 
 mod access;
 mod chunk;
@@ -54,7 +55,8 @@ mod syscall;
 mod transport;
 
 pub use access::{
-    Expectation, Grant, Peer, Refusal, Rule, UidGidTable, allow_all, corosync_rule, pacemaker_rule,
+    Expectation, FileAccess, Peer, Refusal, Rule, UidGidTable, allow_all, corosync_rule,
+    pacemaker_rule,
 };
 pub use chunk::{Chunk, ChunkError, decode_chunk};
 pub use client::{AsyncClient, BlockingClient, ClientEvent, ConnectOptions};

@@ -1,74 +1,68 @@
-//! Layouts of headers, handshake and control file; pure decoders.
+//! The layouts of the message headers, the handshake and the control file, with pure decoders.
 //!
-//! Every field is aligned to eight bytes and in the machine's own order, which
-//! is little-endian on all machines that we support. `size` in a header is the
-//! length of the whole message.
+//! Header fields are aligned to eight bytes. All integers are in native byte order, which is
+//! little-endian on every supported machine. A header's `size` is the length of the whole message.
 
 use sansio::wire::{Malformed, Reader, Writer};
 
-/// Bytes of a request's header.
 pub const REQUEST_HEADER_SIZE: usize = 16;
-/// Bytes of the header of a response or event.
 pub const RESPONSE_HEADER_SIZE: usize = 24;
-/// Bytes of a connection request.
 pub const CONNECTION_REQUEST_SIZE: usize = 24;
-/// Bytes of a connection response.
 pub const CONNECTION_RESPONSE_SIZE: usize = 12328;
-/// Bytes of the control file of a SOCKET connection.
+/// The size of the control file of a SOCKET connection.
 pub const CONTROL_SIZE: usize = 24;
 
-/// Id of both messages of the handshake.
+/// The ID of both handshake messages (`QB_IPC_MSG_AUTHENTICATE`).
 pub(crate) const ID_AUTHENTICATE: i32 = -1;
-/// Id by which old clients say goodbye.
+/// The ID with which old clients announce a disconnect (`QB_IPC_MSG_DISCONNECT`).
 pub(crate) const ID_DISCONNECT: i32 = -3;
 const NAME_SIZE: usize = 4096;
-/// The sizes of the handshake's messages as their headers have them.
+/// The `size` fields in the headers of the handshake messages.
 const REQUEST_SIZE_FIELD: i32 = 24;
 const RESPONSE_SIZE_FIELD: i32 = 12328;
 
-/// What stands before a request.
+/// libqb's `qb_ipc_request_header`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestHeader {
-    /// Message id; negative ones are the library's own.
+    /// The message ID. Negative IDs are reserved for libqb.
     pub id: i32,
-    /// Bytes of the whole message, as claimed.
+    /// The length of the whole message in bytes, as the sender claims it.
     pub size: i32,
 }
 
-/// What stands before a response or event.
+/// libqb's `qb_ipc_response_header`, which precedes responses and events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ResponseHeader {
-    /// Message id.
     pub id: i32,
-    /// Bytes of the whole message, as claimed.
+    /// The length of the whole message in bytes, as the sender claims it.
     pub size: i32,
-    /// The application's error.
+    /// An error code that the application defines.
     pub error: i32,
 }
 
-/// A client's wish to connect.
+/// The first message of the handshake, from the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConnectionRequest {
-    /// The longest message it wants to carry, in bytes with header.
+    /// The requested maximum length of a message in bytes, including its header.
     pub max_msg_size: u32,
 }
 
-/// The server's answer.
+/// The second message of the handshake, from the server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConnectionResponse {
-    /// 0, or a negative error number: then all else is meaningless.
+    /// 0, or a negative error number. After an error, the other fields are meaningless.
     pub error: i32,
-    /// 0 SOCKET, 1 SHM.
+    /// The connection type: 0 for SOCKET, 1 for SHM.
     pub kind: i32,
-    /// The longest message of each channel, in bytes with header.
+    /// The maximum length of a message on each channel in bytes, including its header.
     pub max_msg_size: u32,
-    /// The server's own number for the connection.
+    /// The server's identifier of the connection.
     pub cookie: u64,
-    /// SHM: name of the request ring. SOCKET: path of the control file.
+    /// SHM: the name of the request ring buffer. SOCKET: the path of the control file.
     pub request: String,
-    /// SHM: name of the response ring. SOCKET: base of the four socket names.
+    /// SHM: the name of the response ring buffer. SOCKET: the prefix of the four socket names.
     pub response: String,
-    /// SHM: name of the event ring. SOCKET: empty.
+    /// SHM: the name of the event ring buffer. SOCKET: empty.
     pub event: String,
 }
 
@@ -77,17 +71,17 @@ pub struct ConnectionResponse {
 pub struct Control {
     /// Messages sent and not yet received.
     pub sent: i32,
-    /// 0, 1 or 2; only the request channel's counts.
+    /// The flow control level, 0 to 2. Only that of the request channel is used.
     pub flow_control: i32,
 }
 
-/// Reads a request's header; checks nothing but the length of `bytes`.
+/// Decodes a request's header. Only the length of `bytes` is checked.
 pub fn decode_request_header(bytes: &[u8]) -> Result<RequestHeader, Malformed> {
     let mut r = Reader::new(bytes);
     Ok(RequestHeader { id: field(&mut r, "a message id")?, size: field(&mut r, "a size")? })
 }
 
-/// Reads the header of a response or event; checks nothing but the length.
+/// Decodes the header of a response or event. Only the length of `bytes` is checked.
 pub fn decode_response_header(bytes: &[u8]) -> Result<ResponseHeader, Malformed> {
     let mut r = Reader::new(bytes);
     let id = field(&mut r, "a message id")?;
@@ -95,23 +89,22 @@ pub fn decode_response_header(bytes: &[u8]) -> Result<ResponseHeader, Malformed>
     Ok(ResponseHeader { id, size, error: field(&mut r, "an error")? })
 }
 
-/// Splits a request as it arrived into id and body. The claimed size must hold
-/// the header and lie within both `bytes` and `max`; what lies beyond it is not
-/// part of the message.
+/// Splits a received request into its ID and body. The size in the header must cover the header,
+/// and must not exceed `max` or the received length. Any bytes beyond it are ignored.
 pub fn decode_request(bytes: &[u8], max: usize) -> Result<(i32, &[u8]), Malformed> {
     let header = decode_request_header(bytes)?;
     let end = checked_size(header.size, REQUEST_HEADER_SIZE, bytes.len().min(max))?;
     Ok((header.id, &bytes[REQUEST_HEADER_SIZE..end]))
 }
 
-/// Splits a response or event as it arrived, as [`decode_request`] does.
+/// Splits a received response or event, with the same checks as [`decode_request`].
 pub fn decode_response(bytes: &[u8], max: usize) -> Result<(ResponseHeader, &[u8]), Malformed> {
     let header = decode_response_header(bytes)?;
     let end = checked_size(header.size, RESPONSE_HEADER_SIZE, bytes.len().min(max))?;
     Ok((header, &bytes[RESPONSE_HEADER_SIZE..end]))
 }
 
-/// Reads a connection request; anything but exactly one is malformed.
+/// Decodes a connection request, which must fill `bytes` exactly.
 pub fn decode_connection_request(bytes: &[u8]) -> Result<ConnectionRequest, Malformed> {
     let mut r = Reader::new(bytes);
     expect(&mut r, ID_AUTHENTICATE, "the id of a connection request")?;
@@ -122,8 +115,8 @@ pub fn decode_connection_request(bytes: &[u8]) -> Result<ConnectionRequest, Malf
     Ok(ConnectionRequest { max_msg_size })
 }
 
-/// Reads a connection response. Only where `error` is zero are the other fields
-/// there, and checked: a kind that exists, names that end.
+/// Decodes a connection response. If `error` is zero, the connection type must be valid and the
+/// names must be NUL-terminated.
 pub fn decode_connection_response(bytes: &[u8]) -> Result<ConnectionResponse, Malformed> {
     let mut r = Reader::new(bytes);
     expect(&mut r, ID_AUTHENTICATE, "the id of a connection response")?;
@@ -148,7 +141,7 @@ pub fn decode_connection_response(bytes: &[u8]) -> Result<ConnectionResponse, Ma
     Ok(response)
 }
 
-/// Reads the control file's records of requests, responses and events.
+/// Decodes the control file's records for requests, responses and events.
 pub fn decode_control(bytes: &[u8]) -> Result<[Control; 3], Malformed> {
     let mut r = Reader::new(bytes);
     let mut records = [Control::default(); 3];
@@ -164,7 +157,7 @@ pub fn decode_control(bytes: &[u8]) -> Result<[Control; 3], Malformed> {
 pub(crate) fn request_header(id: i32, body_len: usize) -> [u8; REQUEST_HEADER_SIZE] {
     let mut bytes = [0; REQUEST_HEADER_SIZE];
     bytes[..4].copy_from_slice(&id.to_ne_bytes());
-    bytes[8..12].copy_from_slice(&whole(REQUEST_HEADER_SIZE, body_len).to_ne_bytes());
+    bytes[8..12].copy_from_slice(&total_size(REQUEST_HEADER_SIZE, body_len).to_ne_bytes());
     bytes
 }
 
@@ -172,12 +165,11 @@ pub(crate) fn request_header(id: i32, body_len: usize) -> [u8; REQUEST_HEADER_SI
 pub(crate) fn response_header(id: i32, error: i32, body_len: usize) -> [u8; RESPONSE_HEADER_SIZE] {
     let mut bytes = [0; RESPONSE_HEADER_SIZE];
     bytes[..4].copy_from_slice(&id.to_ne_bytes());
-    bytes[8..12].copy_from_slice(&whole(RESPONSE_HEADER_SIZE, body_len).to_ne_bytes());
+    bytes[8..12].copy_from_slice(&total_size(RESPONSE_HEADER_SIZE, body_len).to_ne_bytes());
     bytes[16..20].copy_from_slice(&error.to_ne_bytes());
     bytes
 }
 
-/// Writes a connection request.
 pub(crate) fn encode_connection_request(request: ConnectionRequest) -> Vec<u8> {
     let mut w = Writer::new();
     w.i32(ID_AUTHENTICATE).i32(0).i32(REQUEST_SIZE_FIELD).i32(0);
@@ -185,7 +177,7 @@ pub(crate) fn encode_connection_request(request: ConnectionRequest) -> Vec<u8> {
     w.finish()
 }
 
-/// Writes a connection response; names are cut to what their fields hold.
+/// Names are truncated to fit their fields.
 pub(crate) fn encode_connection_response(response: &ConnectionResponse) -> Vec<u8> {
     let mut w = Writer::new();
     w.i32(ID_AUTHENTICATE).i32(0).i32(RESPONSE_SIZE_FIELD).i32(0);
@@ -200,7 +192,7 @@ pub(crate) fn encode_connection_response(response: &ConnectionResponse) -> Vec<u
     w.finish()
 }
 
-/// A text in a field of fixed length, up to its first zero byte.
+/// The NUL-terminated string in a fixed-length field.
 pub(crate) fn text_field(field: &[u8]) -> Option<&str> {
     let end = field.iter().position(|b| *b == 0)?;
     std::str::from_utf8(&field[..end]).ok()
@@ -211,7 +203,7 @@ fn name(r: &mut Reader<'_>) -> Result<String, Malformed> {
     text_field(field).map(str::to_string).ok_or(r.refuse("a NUL-terminated name"))
 }
 
-/// A 32-bit field on its eight bytes.
+/// Reads a 32-bit field and the padding that aligns the next one to eight bytes.
 fn field(r: &mut Reader<'_>, wanted: &'static str) -> Result<i32, Malformed> {
     let value = r.i32(wanted)?;
     r.take(4, "padding")?;
@@ -222,14 +214,14 @@ fn expect(r: &mut Reader<'_>, value: i32, wanted: &'static str) -> Result<(), Ma
     if field(r, wanted)? == value { Ok(()) } else { Err(r.refuse(wanted)) }
 }
 
-fn checked_size(claimed: i32, least: usize, most: usize) -> Result<usize, Malformed> {
+fn checked_size(claimed: i32, min: usize, max: usize) -> Result<usize, Malformed> {
     match usize::try_from(claimed) {
-        Ok(size) if (least..=most).contains(&size) => Ok(size),
+        Ok(size) if (min..=max).contains(&size) => Ok(size),
         _ => Err(Malformed { at: 8, wanted: "a size that fits the message" }),
     }
 }
 
-fn whole(header: usize, body_len: usize) -> i32 {
+fn total_size(header: usize, body_len: usize) -> i32 {
     i32::try_from(header + body_len).expect("senders check the length against the channel's bound")
 }
 

@@ -1,54 +1,53 @@
-//! Service names and the addresses that stand for them.
+//! Maps service names to socket addresses.
 //!
-//! Abstract names are padded with zeroes to the full length of `sun_path`, as
-//! libqb passes `sizeof(struct sockaddr_un)` to `bind` and `connect`; a name of
-//! its exact length would be another address. Where the administrator made
-//! `/etc/libqb/force-filesystem-sockets`, names are paths instead.
+//! Abstract names are padded with zeroes to the full length of `sun_path`, because libqb passes
+//! `sizeof(struct sockaddr_un)` to `bind` and `connect`. An unpadded name would be a different
+//! address. If `/etc/libqb/force-filesystem-sockets` exists, services use socket files instead.
 
 use std::io;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-/// Its existence turns names into paths.
+/// If this file exists, services use socket files instead of abstract names.
 const FORCE_FILE: &str = "/etc/libqb/force-filesystem-sockets";
 /// The directory of sockets with paths. It must match the one that the distribution's libqb was
 /// built with, so it is a setting of the build. The default is Debian's.
-const SOCKET_FOLDER: &str = match option_env!("SYSTOLE_QB_SOCKET_DIR") {
+const SOCKET_DIRECTORY: &str = match option_env!("SYSTOLE_QB_SOCKET_DIR") {
     Some(directory) => directory,
     None => "/tmp",
 };
-/// Bytes of `sun_path`.
+/// The size of `sun_path`.
 const SUN_PATH: usize = 108;
-/// Longest abstract name: one byte goes to the leading zero, one stays zero.
-const NAME_MAX: usize = SUN_PATH - 2;
+/// The longest abstract name. One byte is the leading NUL, and one is the terminator.
+const MAX_NAME_LEN: usize = SUN_PATH - 2;
 
 /// How service names become addresses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Naming {
-    /// In the abstract namespace of the network namespace.
+    /// In the abstract socket namespace, of which each network namespace has its own.
     Abstract,
-    /// As a socket file in this folder.
+    /// As a socket file in this directory.
     Filesystem(PathBuf),
 }
 
 impl Naming {
-    /// What this machine's administrator decided.
+    /// The naming that libqb uses on this machine.
     pub fn from_system() -> Self {
-        Self::decide(Path::new(FORCE_FILE), Path::new(SOCKET_FOLDER))
+        Self::from_force_file(Path::new(FORCE_FILE), Path::new(SOCKET_DIRECTORY))
     }
 
-    /// [`Naming::Filesystem`] in `folder` if `force_file` exists.
-    pub fn decide(force_file: &Path, folder: &Path) -> Self {
-        if force_file.exists() { Self::Filesystem(folder.into()) } else { Self::Abstract }
+    /// [`Naming::Filesystem`] in `directory` if `force_file` exists.
+    pub fn from_force_file(force_file: &Path, directory: &Path) -> Self {
+        if force_file.exists() { Self::Filesystem(directory.into()) } else { Self::Abstract }
     }
 
     /// The address of a service's stream socket.
     pub(crate) fn service(&self, name: &str) -> io::Result<SocketAddr> {
-        check(name)?;
+        validate_name(name)?;
         match self {
-            Self::Abstract => padded(name),
-            Self::Filesystem(folder) => SocketAddr::from_pathname(folder.join(name)),
+            Self::Abstract => padded_abstract_address(name),
+            Self::Filesystem(directory) => SocketAddr::from_pathname(directory.join(name)),
         }
     }
 
@@ -56,28 +55,28 @@ impl Naming {
     pub(crate) fn path(&self, name: &str) -> Option<PathBuf> {
         match self {
             Self::Abstract => None,
-            Self::Filesystem(folder) => Some(folder.join(name)),
+            Self::Filesystem(directory) => Some(directory.join(name)),
         }
     }
 }
 
-/// The address of a connection's datagram socket: its name begins with a slash
-/// and is abstract even where services have paths.
+/// The address of a connection's datagram socket. The name begins with a slash, but is abstract
+/// even if services use socket files.
 pub(crate) fn datagram(base: &str, suffix: &str) -> io::Result<SocketAddr> {
-    padded(&format!("{base}-{suffix}"))
+    padded_abstract_address(&format!("{base}-{suffix}"))
 }
 
-fn check(name: &str) -> io::Result<()> {
-    let plain = !name.is_empty() && !name.contains(['/', '\0']) && name != "." && name != "..";
-    if plain && name.len() <= NAME_MAX {
+fn validate_name(name: &str) -> io::Result<()> {
+    let is_plain = !name.is_empty() && !name.contains(['/', '\0']) && name != "." && name != "..";
+    if is_plain && name.len() <= MAX_NAME_LEN {
         return Ok(());
     }
     Err(io::Error::new(io::ErrorKind::InvalidInput, format!("invalid service name {name:?}")))
 }
 
-fn padded(name: &str) -> io::Result<SocketAddr> {
-    if name.len() > NAME_MAX {
-        let text = format!("socket name {name:?} is longer than {NAME_MAX} bytes");
+fn padded_abstract_address(name: &str) -> io::Result<SocketAddr> {
+    if name.len() > MAX_NAME_LEN {
+        let text = format!("socket name {name:?} is longer than {MAX_NAME_LEN} bytes");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
     }
     let mut bytes = [0; SUN_PATH - 1];
@@ -111,7 +110,7 @@ mod tests {
     fn the_force_file_decides() {
         let here = Path::new("/proc/self/status");
         let run = Path::new("/run/x");
-        assert_eq!(Naming::decide(here, run), Naming::Filesystem(run.into()));
-        assert_eq!(Naming::decide(Path::new("/nonexistent"), run), Naming::Abstract);
+        assert_eq!(Naming::from_force_file(here, run), Naming::Filesystem(run.into()));
+        assert_eq!(Naming::from_force_file(Path::new("/nonexistent"), run), Naming::Abstract);
     }
 }

@@ -1,53 +1,60 @@
-//! libqb's ring buffer over mapped files: one writer, one reader.
+//! libqb's ring buffer over mapped files, for one writer and one reader.
 //!
-//! Each side keeps its own cursor privately and only publishes it; of the other
-//! side's words it reads each once and checks it. Orders of the writes are those
-//! that libqb's peers rely on: state and cursors before the semaphore's post.
+//! Each side keeps its own cursor (libqb's `write_pt` or `read_pt`) in private memory, and only
+//! publishes a copy. It reads each of the peer's words once and validates it. The stores are in the
+//! order on which libqb relies: a chunk's state and the cursor are written before the semaphore is
+//! posted.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 
 use crate::chunk::{self, ALLOCATED, COMMITTED, CONSUMED};
-use crate::memory::Region;
+use crate::memory::MappedRegion;
 use crate::semaphore::{self, Semaphore};
 
-/// Bytes of the header file as libqb's server makes it.
+/// The size of the header file that libqb's server creates.
 pub(crate) const HEADER_FILE_SIZE: usize = 8252;
-/// Bytes of the header file as libqb's client leaves it where it needs no flow control word.
+/// The size to which libqb's client truncates a header file that needs no flow control word.
 pub(crate) const HEADER_FILE_MIN: usize = 8248;
 
-const WRITE: usize = 0;
-const READ: usize = 4;
+// Offsets in the header file, which holds libqb's `qb_ringbuffer_shared_s`.
+const WRITE_PT: usize = 0;
+const READ_PT: usize = 4;
 const WORD_SIZE: usize = 8;
 const HEADER_PATH: usize = 12;
 const DATA_PATH: usize = 4108;
 const PATH_SIZE: usize = 4096;
-const REFERENCES: usize = 8204;
+const REF_COUNT: usize = 8204;
 const SEMAPHORE: usize = 8208;
 const FLOW_CONTROL: usize = 8240;
 
-/// The files of a ring are not as they should be: the peer broke them.
+/// The peer has corrupted a ring buffer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Broken(pub(crate) String);
 
-/// A ring's two files within a region.
+/// A ring buffer, whose header file and data file are mapped in one region.
 #[derive(Clone)]
 pub(crate) struct Ring {
-    region: Arc<Region>,
+    region: Arc<MappedRegion>,
     header: usize,
     data: usize,
     words: u32,
 }
 
 impl Ring {
-    /// The ring whose header is mapped at `header` and whose `data_size` bytes
-    /// of data, a multiple of four, are mapped at `data`.
-    pub(crate) fn new(region: Arc<Region>, header: usize, data: usize, data_size: usize) -> Self {
+    /// `header` and `data` are the offsets of the two files in `region`. `data_size` is in bytes,
+    /// and must be a multiple of four.
+    pub(crate) fn new(
+        region: Arc<MappedRegion>,
+        header: usize,
+        data: usize,
+        data_size: usize,
+    ) -> Self {
         let words = u32::try_from(data_size / 4).expect("a channel's bound fits 32 bits");
         Self { region, header, data, words }
     }
 
-    /// Fills in a fresh header, as the side that made the files.
+    /// Fills in a new header. Only the side that created the files does this.
     pub(crate) fn initialise(&self, header_path: &str, data_path: &str) {
         self.word(WORD_SIZE).store(self.words, Ordering::Relaxed);
         for (at, path) in [(HEADER_PATH, header_path), (DATA_PATH, data_path)] {
@@ -55,33 +62,34 @@ impl Ring {
         }
         self.region.u64(self.header + SEMAPHORE).store(0, Ordering::Relaxed);
         self.word(SEMAPHORE + 8).store(semaphore::SHARED, Ordering::Relaxed);
-        self.references().store(1, Ordering::Release);
+        self.ref_count().store(1, Ordering::Release);
     }
 
-    /// The path of the data file in the bytes of a header file.
+    /// The field of a header file that holds the data file's path.
     pub(crate) fn data_path(header: &[u8]) -> &[u8] {
         &header[DATA_PATH..DATA_PATH + PATH_SIZE]
     }
 
-    /// The number of words that the bytes of a header file claim.
+    /// The size of the data in words, as a header file states it.
     pub(crate) fn claimed_words(header: &[u8]) -> u32 {
         let mut word = [0; 4];
         word.copy_from_slice(&header[WORD_SIZE..WORD_SIZE + 4]);
         u32::from_ne_bytes(word)
     }
 
-    /// How many sides hold the ring; clients send only while it is two.
-    pub(crate) fn references(&self) -> &AtomicI32 {
-        self.region.i32(self.header + REFERENCES)
+    /// The number of sides that have the ring buffer open. A client sends only while it is two.
+    pub(crate) fn ref_count(&self) -> &AtomicI32 {
+        self.region.i32(self.header + REF_COUNT)
     }
 
-    /// Leaves the ring as libqb does: as the last one, whoever else is there.
+    /// Closes the ring buffer as libqb does, by forcing the count to zero even if the peer still
+    /// has it open.
     pub(crate) fn release(&self) {
-        self.references().store(1, Ordering::Release);
-        self.references().fetch_sub(1, Ordering::AcqRel);
+        self.ref_count().store(1, Ordering::Release);
+        self.ref_count().fetch_sub(1, Ordering::AcqRel);
     }
 
-    /// The flow control level; on the request ring only.
+    /// The flow control level. Only the request ring buffer has one.
     pub(crate) fn flow_control(&self) -> &AtomicI32 {
         self.region.i32(self.header + FLOW_CONTROL)
     }
@@ -90,9 +98,9 @@ impl Ring {
         Semaphore::new(self.region.u64(self.header + SEMAPHORE))
     }
 
-    /// Whether the peer took pages away.
-    pub(crate) fn torn(&self) -> bool {
-        self.region.torn()
+    /// Whether the peer has truncated one of the connection's files.
+    pub(crate) fn is_truncated(&self) -> bool {
+        self.region.is_truncated()
     }
 
     fn word(&self, at: usize) -> &AtomicU32 {
@@ -111,8 +119,8 @@ impl Ring {
         self.words as usize * 4
     }
 
-    /// Copies `bytes` to byte `at` of the data, around the end if need be.
-    /// Returns the byte behind them.
+    /// Copies `bytes` to byte offset `at` of the data, wrapping around the end. Returns the offset
+    /// after them.
     fn copy_in(&self, at: usize, bytes: &[u8]) -> usize {
         let (first, rest) = bytes.split_at(bytes.len().min(self.bytes() - at));
         self.region.write(self.data + at, first);
@@ -120,8 +128,8 @@ impl Ring {
         (at + bytes.len()) % self.bytes()
     }
 
-    fn check_torn(&self) -> Result<(), Broken> {
-        if self.torn() {
+    fn check_not_truncated(&self) -> Result<(), Broken> {
+        if self.is_truncated() {
             Err(Broken("the ring buffer's files were truncated".into()))
         } else {
             Ok(())
@@ -129,7 +137,6 @@ impl Ring {
     }
 }
 
-/// The writing side.
 pub(crate) struct RingWriter {
     pub(crate) ring: Ring,
     cursor: u32,
@@ -137,15 +144,17 @@ pub(crate) struct RingWriter {
 
 impl RingWriter {
     pub(crate) fn new(ring: Ring) -> Self {
-        let cursor = ring.word(WRITE).load(Ordering::Acquire) % ring.words;
+        let cursor = ring.word(WRITE_PT).load(Ordering::Acquire) % ring.words;
         Self { ring, cursor }
     }
 
-    /// Writes one chunk from its parts; `false` if there is no room now.
+    /// Writes the concatenation of `parts` as one chunk. Returns false if there is no room.
     pub(crate) fn try_write(&mut self, parts: &[&[u8]]) -> Result<bool, Broken> {
         let ring = &self.ring;
         let len: usize = parts.iter().map(|part| part.len()).sum();
-        let read = ring.word(READ).load(Ordering::Acquire);
+        // Acquire pairs with the reader's store, so the reader has finished with the space that is
+        // about to be reused.
+        let read = ring.word(READ_PT).load(Ordering::Acquire);
         if read >= ring.words {
             return Err(Broken(format!(
                 "read cursor {read} is outside the ring buffer of {} words",
@@ -154,7 +163,7 @@ impl RingWriter {
         }
         let queued = read == self.cursor && ring.semaphore().value() > 0;
         if !chunk::fits(ring.words, self.cursor, read, queued, len as u64) {
-            ring.check_torn()?;
+            ring.check_not_truncated()?;
             return Ok(false);
         }
         let len = u32::try_from(len).expect("what fits a ring fits 32 bits");
@@ -166,18 +175,18 @@ impl RingWriter {
             at = ring.copy_in(at, part);
         }
         ring.data_word(start).store(len, Ordering::Relaxed);
-        self.cursor = chunk::step(ring.words, start, len);
-        ring.word(WRITE).store(self.cursor, Ordering::Relaxed);
+        self.cursor = chunk::next_chunk_at(ring.words, start, len);
+        ring.word(WRITE_PT).store(self.cursor, Ordering::Relaxed);
+        // Release publishes the payload, its length and the cursor.
         ring.state(start).store(COMMITTED, Ordering::Release);
         if !ring.semaphore().post() {
             return Err(Broken("the ring buffer's semaphore overflowed".into()));
         }
-        ring.check_torn()?;
+        ring.check_not_truncated()?;
         Ok(true)
     }
 }
 
-/// The reading side.
 pub(crate) struct RingReader {
     pub(crate) ring: Ring,
     cursor: u32,
@@ -185,18 +194,18 @@ pub(crate) struct RingReader {
 
 impl RingReader {
     pub(crate) fn new(ring: Ring) -> Self {
-        let cursor = ring.word(READ).load(Ordering::Acquire) % ring.words;
+        let cursor = ring.word(READ_PT).load(Ordering::Acquire) % ring.words;
         Self { ring, cursor }
     }
 
-    /// Whether a chunk seems to wait.
+    /// Whether the semaphore indicates that a chunk is waiting.
     pub(crate) fn ready(&self) -> bool {
         self.ring.semaphore().value() > 0
     }
 
-    /// Takes the next chunk of at most `max` bytes out: its first `head.len()`
-    /// bytes into `head`, the rest appended to `body`. Returns its length, or
-    /// `None` if nothing waits. A chunk shorter than `head` fills only a part.
+    /// Removes the next chunk, which may have at most `max` bytes, and returns its length. Its
+    /// first bytes are copied to `head`, and the rest is appended to `body`. A chunk that is
+    /// shorter than `head` fills only a part of it. Returns `None` if the ring buffer is empty.
     pub(crate) fn try_read(
         &mut self,
         max: u32,
@@ -205,12 +214,13 @@ impl RingReader {
     ) -> Result<Option<usize>, Broken> {
         let ring = &self.ring;
         if !ring.semaphore().try_wait() {
-            ring.check_torn()?;
+            ring.check_not_truncated()?;
             return Ok(None);
         }
+        // Acquire pairs with the writer's store of `COMMITTED`.
         let state = ring.state(self.cursor).load(Ordering::Acquire);
         let len = ring.data_word(self.cursor).load(Ordering::Relaxed);
-        let chunk = chunk::check(ring.words, self.cursor, state, len, max)
+        let chunk = chunk::validate(ring.words, self.cursor, state, len, max)
             .map_err(|e| Broken(e.to_string()))?;
         let len = chunk.len as usize;
         let mut at = chunk.payload as usize * 4;
@@ -221,12 +231,12 @@ impl RingReader {
         ring.data_word(self.cursor).store(0, Ordering::Relaxed);
         ring.state(self.cursor).store(CONSUMED, Ordering::Release);
         self.cursor = chunk.next;
-        ring.word(READ).store(self.cursor, Ordering::Release);
-        ring.check_torn()?;
+        ring.word(READ_PT).store(self.cursor, Ordering::Release);
+        ring.check_not_truncated()?;
         Ok(Some(len))
     }
 
-    /// Headers are whole words, so they are read as such. Returns the byte behind.
+    /// Copies a message header word by word, and returns the offset after it.
     fn copy_head(&self, at: usize, head: &mut [u8]) -> usize {
         let mut at = at;
         for piece in head.chunks_mut(4) {

@@ -1,9 +1,8 @@
-//! The process-shared `sem_t` of glibc on 64-bit machines, by its memory.
+//! glibc's process-shared `sem_t` on 64-bit machines, implemented directly on its memory.
 //!
-//! One 64-bit word holds the value (low half) and the number of waiters (high
-//! half); the futex is the low half. Working on the word itself, rather than
-//! through libc, lets a reader look without a system call, spin for a moment,
-//! and wait for the semaphore together with something else.
+//! One 64-bit word holds the value in its low half and the number of waiters in its high half. The
+//! futex is the low half. Bypassing libc lets a reader check the value without a system call,
+//! busy-wait briefly, and wait for the semaphore and another word at the same time.
 #![allow(unsafe_code)]
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -12,11 +11,11 @@ use std::time::Duration;
 #[cfg(not(all(target_pointer_width = "64", target_endian = "little")))]
 compile_error!("the layout of sem_t is known for 64-bit little-endian machines only");
 
-const WAITER: u64 = 1 << 32;
-const VALUE: u64 = WAITER - 1;
-/// glibc refuses to count further.
-const VALUE_MAX: u64 = i32::MAX as u64;
-/// What `sem_init(.., pshared = 1, ..)` writes behind the word.
+const ONE_WAITER: u64 = 1 << 32;
+const VALUE_MASK: u64 = ONE_WAITER - 1;
+/// glibc's `SEM_VALUE_MAX`.
+const MAX_VALUE: u64 = i32::MAX as u64;
+/// The flag that `sem_init(.., pshared = 1, ..)` stores after the word.
 pub(crate) const SHARED: u32 = 0x80;
 
 /// A view of a semaphore in shared memory.
@@ -30,52 +29,52 @@ impl<'a> Semaphore<'a> {
         Self { word }
     }
 
-    /// How many posts have not been taken yet, as far as the memory says.
+    /// The current value, which the peer can set to anything.
     pub(crate) fn value(self) -> u32 {
-        (self.word.load(Ordering::Acquire) & VALUE) as u32
+        (self.word.load(Ordering::Acquire) & VALUE_MASK) as u32
     }
 
-    /// Takes one post, if there is one.
+    /// Decrements the value, and returns false if it is zero.
     pub(crate) fn try_wait(self) -> bool {
-        let take = |data: u64| (data & VALUE > 0).then(|| data - 1);
+        let take = |data: u64| (data & VALUE_MASK > 0).then(|| data - 1);
         self.word.fetch_update(Ordering::Acquire, Ordering::Relaxed, take).is_ok()
     }
 
-    /// Posts once. `false` if the count is at its limit, which an honest peer
-    /// never lets happen.
+    /// Increments the value, and wakes a waiter. Returns false if the value is at its maximum,
+    /// which happens only if the peer has corrupted it.
     pub(crate) fn post(self) -> bool {
-        let add = |data: u64| (data & VALUE < VALUE_MAX).then(|| data + 1);
+        let add = |data: u64| (data & VALUE_MASK < MAX_VALUE).then(|| data + 1);
         match self.word.fetch_update(Ordering::Release, Ordering::Relaxed, add) {
-            Ok(before) if before >= WAITER => wake(self.futex()),
+            Ok(before) if before >= ONE_WAITER => wake(self.futex()),
             Ok(_) => {}
             Err(_) => return false,
         }
         true
     }
 
-    /// Waits until there is a post, without taking it, or until the time is
-    /// over. May return early.
+    /// Waits until the value is not zero or the timeout expires, without decrementing the value. It
+    /// may return early.
     pub(crate) fn wait(self, timeout: Duration) {
-        self.word.fetch_add(WAITER, Ordering::Relaxed);
+        self.word.fetch_add(ONE_WAITER, Ordering::Relaxed);
         if self.value() == 0 {
             wait_while(self.futex(), 0, true, timeout);
         }
-        self.leave();
+        self.remove_waiter();
     }
 
-    /// [`Semaphore::wait`] that also ends when `other`, a word of this process,
-    /// is no longer `expected`.
+    /// Like [`Semaphore::wait`], but also returns when the process-private word `other` differs
+    /// from `expected`.
     pub(crate) fn wait_or(self, other: &AtomicU32, expected: u32, timeout: Duration) {
-        self.word.fetch_add(WAITER, Ordering::Relaxed);
+        self.word.fetch_add(ONE_WAITER, Ordering::Relaxed);
         if self.value() == 0 {
             wait_two(self.futex(), other, expected, timeout);
         }
-        self.leave();
+        self.remove_waiter();
     }
 
-    /// One waiter fewer; a hostile peer's count does not run below zero.
-    fn leave(self) {
-        let fewer = |data: u64| (data >= WAITER).then(|| data - WAITER);
+    /// Decrements the number of waiters. It cannot underflow, even if the peer has overwritten it.
+    fn remove_waiter(self) {
+        let fewer = |data: u64| (data >= ONE_WAITER).then(|| data - ONE_WAITER);
         let _ = self.word.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fewer);
     }
 
@@ -84,12 +83,12 @@ impl<'a> Semaphore<'a> {
     }
 }
 
-/// Waits while the private `word` is `expected`. May return early.
+/// Waits while the process-private `word` equals `expected`. It may return early.
 pub(crate) fn wait_private(word: &AtomicU32, expected: u32, timeout: Duration) {
     wait_while(word.as_ptr(), expected, false, timeout);
 }
 
-/// Wakes whoever waits for the private `word`.
+/// Wakes all threads that wait for the process-private `word`.
 pub(crate) fn wake_private(word: &AtomicU32) {
     let operation = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
     // SAFETY: waking reads no memory.
@@ -108,9 +107,8 @@ fn wait_while(futex: *const u32, expected: u32, shared: bool, timeout: Duration)
     unsafe { libc::syscall(libc::SYS_futex, futex, operation, expected, &raw const timeout) };
 }
 
-/// How long the fallback for old kernels waits before it looks at the second
-/// word again.
-const FALLBACK: Duration = Duration::from_millis(20);
+/// On kernels without `futex_waitv`, the longest time for which the second word goes unchecked.
+const FALLBACK_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// Waits for two words at once (`futex_waitv`, Linux 5.16).
 fn wait_two(shared: *const u32, private: &AtomicU32, expected: u32, timeout: Duration) {
@@ -147,7 +145,7 @@ fn wait_two(shared: *const u32, private: &AtomicU32, expected: u32, timeout: Dur
         )
     };
     if result == -1 && std::io::Error::last_os_error().raw_os_error() == Some(libc::ENOSYS) {
-        wait_while(shared, 0, true, timeout.min(FALLBACK));
+        wait_while(shared, 0, true, timeout.min(FALLBACK_TIMEOUT));
     }
 }
 
@@ -158,7 +156,7 @@ fn timespec(duration: Duration) -> libc::timespec {
     }
 }
 
-/// The moment `timeout` from now on the monotonic clock.
+/// The time on the monotonic clock at which `timeout` expires.
 fn deadline(timeout: Duration) -> libc::timespec {
     let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the call only fills in `now`.
@@ -187,7 +185,7 @@ mod tests {
         assert!(semaphore.post() && semaphore.post());
         assert_eq!(semaphore.value(), 2);
         assert!(semaphore.try_wait() && semaphore.try_wait() && !semaphore.try_wait());
-        word.store(VALUE_MAX, Ordering::Relaxed);
+        word.store(MAX_VALUE, Ordering::Relaxed);
         assert!(!semaphore.post());
     }
 
@@ -224,7 +222,7 @@ mod tests {
                 }
                 waiter.join().unwrap();
             });
-            assert!(word.load(Ordering::Relaxed) < WAITER);
+            assert!(word.load(Ordering::Relaxed) < ONE_WAITER);
         }
     }
 

@@ -1,13 +1,13 @@
-//! One handler for SIGBUS, so that a mapped file may lose its pages.
+//! A SIGBUS handler that lets the process survive the truncation of a mapped file.
 //!
-//! Ranges are registered in blocks that are never freed, linked by atomics: the
-//! handler takes no lock and allocates nothing. When a fault lies in a range, the
-//! range is replaced by private zeroes and marked as torn, and the access is made
-//! again. Any other fault goes to the handler that was installed before, which
-//! for Rust programs is the one of the standard library.
+//! Address ranges are registered in blocks that are linked by atomic pointers and never freed, so
+//! the handler takes no lock and allocates nothing. If a fault is within a registered range, the
+//! handler replaces the range with private zero pages and marks it as truncated, and the access is
+//! repeated. Any other fault goes to the previously installed handler, which in a Rust program is
+//! the standard library's.
 //!
-//! A thread that blocks SIGBUS must not touch mapped memory: the kernel would
-//! end the process.
+//! A thread that blocks SIGBUS must not touch the mapped memory, because the kernel would kill the
+//! process.
 #![allow(unsafe_code)]
 
 use std::io;
@@ -16,67 +16,67 @@ use std::ptr;
 use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-const SLOTS: usize = 128;
+const SLOTS_PER_BLOCK: usize = 128;
 
-/// A registered range; a free one has length zero.
+/// A registered range. A free slot has length zero.
 struct Slot {
     start: AtomicUsize,
     len: AtomicUsize,
-    torn: AtomicBool,
+    is_truncated: AtomicBool,
 }
 
 struct Block {
-    slots: [Slot; SLOTS],
+    slots: [Slot; SLOTS_PER_BLOCK],
     next: AtomicPtr<Block>,
 }
 
-static FIRST: AtomicPtr<Block> = AtomicPtr::new(ptr::null_mut());
-/// Held while slots are taken or given back; never by the handler.
-static CHANGES: Mutex<()> = Mutex::new(());
-static PREVIOUS: OnceLock<libc::sigaction> = OnceLock::new();
+static FIRST_BLOCK: AtomicPtr<Block> = AtomicPtr::new(ptr::null_mut());
+/// Held while a slot is claimed or freed. The handler never takes it.
+static REGISTRY_LOCK: Mutex<()> = Mutex::new(());
+static PREVIOUS_ACTION: OnceLock<libc::sigaction> = OnceLock::new();
 
-/// The registration of one range; dropping it ends the protection.
-pub(crate) struct Guard {
+/// The registration of one range. Dropping it ends the protection.
+pub(crate) struct SigbusGuard {
     slot: &'static Slot,
 }
 
-impl Guard {
-    /// Protects the `len` bytes from `start`, which must be whole pages mapped
-    /// by the caller and unmapped only after the guard is gone.
+impl SigbusGuard {
+    /// Protects the `len` bytes from `start`. They must be whole pages that the caller has mapped,
+    /// and that it unmaps only after dropping the guard.
     pub(crate) fn new(start: usize, len: usize) -> io::Result<Self> {
         install()?;
-        let _changes = CHANGES.lock().unwrap_or_else(PoisonError::into_inner);
+        let _lock = REGISTRY_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
         let slot = free_slot();
-        slot.torn.store(false, Ordering::Relaxed);
+        slot.is_truncated.store(false, Ordering::Relaxed);
         slot.start.store(start, Ordering::Release);
         slot.len.store(len, Ordering::Release);
         Ok(Self { slot })
     }
 
-    /// Whether a page of the range was lost.
-    pub(crate) fn torn(&self) -> bool {
-        self.slot.torn.load(Ordering::Acquire)
+    /// Whether an access to the range has faulted.
+    pub(crate) fn is_truncated(&self) -> bool {
+        self.slot.is_truncated.load(Ordering::Acquire)
     }
 }
 
-impl Drop for Guard {
+impl Drop for SigbusGuard {
     fn drop(&mut self) {
-        let _changes = CHANGES.lock().unwrap_or_else(PoisonError::into_inner);
+        let _lock = REGISTRY_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
         self.slot.len.store(0, Ordering::Release);
     }
 }
 
 fn blocks() -> impl Iterator<Item = &'static Block> {
-    let mut at = FIRST.load(Ordering::Acquire);
+    let mut at = FIRST_BLOCK.load(Ordering::Acquire);
     std::iter::from_fn(move || {
-        // SAFETY: blocks are leaked boxes, hence valid for ever once linked.
+        // SAFETY: blocks are leaked boxes, so they stay valid forever once they are linked.
         let block = unsafe { at.as_ref() }?;
         at = block.next.load(Ordering::Acquire);
         Some(block)
     })
 }
 
-/// A slot of length zero; the caller holds `CHANGES`.
+/// Finds or allocates a free slot. The caller must hold `REGISTRY_LOCK`.
 fn free_slot() -> &'static Slot {
     let free = |slot: &&Slot| slot.len.load(Ordering::Relaxed) == 0;
     if let Some(slot) = blocks().flat_map(|b| &b.slots).find(free) {
@@ -85,33 +85,33 @@ fn free_slot() -> &'static Slot {
     let slots = std::array::from_fn(|_| Slot {
         start: AtomicUsize::new(0),
         len: AtomicUsize::new(0),
-        torn: AtomicBool::new(false),
+        is_truncated: AtomicBool::new(false),
     });
-    let next = AtomicPtr::new(FIRST.load(Ordering::Relaxed));
+    let next = AtomicPtr::new(FIRST_BLOCK.load(Ordering::Relaxed));
     let block: &'static mut Block = Box::leak(Box::new(Block { slots, next }));
-    FIRST.store(block, Ordering::Release);
+    FIRST_BLOCK.store(block, Ordering::Release);
     &block.slots[0]
 }
 
 fn install() -> io::Result<()> {
     static INSTALLING: Mutex<()> = Mutex::new(());
     let _installing = INSTALLING.lock().unwrap_or_else(PoisonError::into_inner);
-    if PREVIOUS.get().is_some() {
+    if PREVIOUS_ACTION.get().is_some() {
         return Ok(());
     }
     let mut previous = MaybeUninit::<libc::sigaction>::zeroed();
-    // SAFETY: the call only writes the present action to `previous`.
+    // SAFETY: the call only writes the current action to `previous`.
     if unsafe { libc::sigaction(libc::SIGBUS, ptr::null(), previous.as_mut_ptr()) } != 0 {
         return Err(io::Error::last_os_error());
     }
-    // SAFETY: the call above filled it in. Known before the handler can run.
-    let _ = PREVIOUS.set(unsafe { previous.assume_init() });
+    // SAFETY: the call above has initialised it. It is stored before the handler can run.
+    let _ = PREVIOUS_ACTION.set(unsafe { previous.assume_init() });
     // SAFETY: zeroes are a valid action, whose mask and flags are set below.
     let mut action: libc::sigaction = unsafe { MaybeUninit::zeroed().assume_init() };
     action.sa_sigaction = on_sigbus as extern "C" fn(_, _, _) as usize;
     action.sa_flags = libc::SA_SIGINFO | libc::SA_ONSTACK;
-    // SAFETY: `on_sigbus` has the signature that SA_SIGINFO asks for and calls
-    // only what a signal handler may call.
+    // SAFETY: `on_sigbus` has the signature that SA_SIGINFO requires, and calls only functions that
+    // a signal handler may call.
     if unsafe { libc::sigaction(libc::SIGBUS, &raw const action, ptr::null_mut()) } != 0 {
         return Err(io::Error::last_os_error());
     }
@@ -121,32 +121,36 @@ fn install() -> io::Result<()> {
 extern "C" fn on_sigbus(signal: i32, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     // SAFETY: with SA_SIGINFO the kernel passes a valid pointer, and SIGBUS has
     // an address.
-    let (address, sent) = unsafe { ((*info).si_addr() as usize, (*info).si_code <= 0) };
-    if sent {
-        // By a process, not by a fault: there is no address.
-        return chain(signal, info, context);
+    let (address, is_from_process) = unsafe { ((*info).si_addr() as usize, (*info).si_code <= 0) };
+    if is_from_process {
+        // A signal that a process has sent has no fault address.
+        return call_previous_handler(signal, info, context);
     }
     for slot in blocks().flat_map(|b| &b.slots) {
         let len = slot.len.load(Ordering::Acquire);
         let start = slot.start.load(Ordering::Acquire);
-        // Another thread may be giving the slot to another range, whose start is
-        // nothing to go with this length.
-        let same = slot.len.load(Ordering::Acquire) == len;
-        if same && len > 0 && address.wrapping_sub(start) < len && replace(start, len) {
-            slot.torn.store(true, Ordering::Release);
+        // Another thread may be reusing the slot for another range, whose start must not be
+        // combined with the old length. Reading the length again detects that.
+        let is_unchanged = slot.len.load(Ordering::Acquire) == len;
+        if is_unchanged
+            && len > 0
+            && address.wrapping_sub(start) < len
+            && map_zero_pages(start, len)
+        {
+            slot.is_truncated.store(true, Ordering::Release);
             return;
         }
     }
-    chain(signal, info, context);
+    call_previous_handler(signal, info, context);
 }
 
-/// Puts private zeroes where the file was mapped.
-fn replace(start: usize, len: usize) -> bool {
+/// Replaces the mapped files in a range with private zero pages. Returns whether that succeeded.
+fn map_zero_pages(start: usize, len: usize) -> bool {
     let protection = libc::PROT_READ | libc::PROT_WRITE;
     let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED | libc::MAP_NORESERVE;
     let start = ptr::with_exposed_provenance_mut(start);
-    // SAFETY: the range belongs to a registered mapping, which stays of the same
-    // size and protection; errno is restored for the code that was interrupted.
+    // SAFETY: the range is a registered mapping, and keeps its size and protection. errno is
+    // restored for the code that was interrupted.
     unsafe {
         let errno = *libc::__errno_location();
         let mapped = libc::mmap(start, len, protection, flags, -1, 0);
@@ -155,30 +159,30 @@ fn replace(start: usize, len: usize) -> bool {
     }
 }
 
-/// Lets the previous handler judge a fault that is none of ours.
-fn chain(signal: i32, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
+/// Handles a signal outside the registered ranges as if this handler were not installed.
+fn call_previous_handler(signal: i32, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     type WithInfo = extern "C" fn(i32, *mut libc::siginfo_t, *mut libc::c_void);
     type Plain = extern "C" fn(i32);
-    let Some(previous) = PREVIOUS.get() else { return };
+    let Some(previous) = PREVIOUS_ACTION.get() else { return };
     match previous.sa_sigaction {
         libc::SIG_DFL | libc::SIG_IGN => {
-            // SAFETY: as above.
-            let sent = unsafe { (*info).si_code } <= 0;
-            if sent && previous.sa_sigaction == libc::SIG_IGN {
+            // SAFETY: `info` is the valid pointer that the kernel passed to `on_sigbus`.
+            let is_from_process = unsafe { (*info).si_code } <= 0;
+            if is_from_process && previous.sa_sigaction == libc::SIG_IGN {
                 return;
             }
-            // SAFETY: restores the default; an access is made again and ends the
-            // process with the right signal and address, a signal that somebody
-            // sent is sent again.
+            // SAFETY: this restores the default action. A faulting access is then repeated, and
+            // kills the process with the right signal and address. A signal from a process is
+            // raised again.
             unsafe {
                 libc::signal(libc::SIGBUS, libc::SIG_DFL);
-                if sent {
+                if is_from_process {
                     libc::raise(libc::SIGBUS);
                 }
             }
         }
         handler if previous.sa_flags & libc::SA_SIGINFO != 0 => {
-            // SAFETY: the flag says that the handler has this signature.
+            // SAFETY: with this flag, the handler has this signature.
             let handler = unsafe { std::mem::transmute::<usize, WithInfo>(handler) };
             handler(signal, info, context);
         }
@@ -197,22 +201,22 @@ mod tests {
 
     use super::*;
 
-    /// Says to a copy of this test what it is to do.
+    /// The environment variable that selects what a child process of this test does.
     const ROLE: &str = "QB_IPC_SIGBUS_ROLE";
-    const SEEN: i32 = 42;
+    const HANDLED: i32 = 42;
 
     extern "C" fn foreign_with_info(_: i32, info: *mut libc::siginfo_t, _: *mut libc::c_void) {
-        // SAFETY: called with what the kernel gave; `_exit` may be called here.
-        unsafe { libc::_exit(if (*info).si_code > 0 { SEEN } else { SEEN + 1 }) };
+        // SAFETY: `info` comes from the kernel, and `_exit` may be called in a handler.
+        unsafe { libc::_exit(if (*info).si_code > 0 { HANDLED } else { HANDLED + 1 }) };
     }
 
     extern "C" fn foreign_plain(_: i32) {
         // SAFETY: `_exit` may be called in a handler.
-        unsafe { libc::_exit(SEEN) };
+        unsafe { libc::_exit(HANDLED) };
     }
 
-    fn handle_by(handler: usize, flags: i32) {
-        // SAFETY: zeroes are a valid action; the handler fits the flags.
+    fn set_handler(handler: usize, flags: i32) {
+        // SAFETY: zeroes are a valid action, and the handler's signature matches the flags.
         unsafe {
             let mut action: libc::sigaction = MaybeUninit::zeroed().assume_init();
             action.sa_sigaction = handler;
@@ -221,7 +225,7 @@ mod tests {
         }
     }
 
-    /// Reads a mapped page that its file does not have, and that is not ours.
+    /// Reads a mapped page beyond the end of its file, outside any registered range.
     fn fault() {
         // SAFETY: a fresh mapping of one page; reading it raises SIGBUS.
         unsafe {
@@ -231,14 +235,14 @@ mod tests {
         }
     }
 
-    fn act(role: &str) {
-        // SAFETY: no handler of ours is needed before `install`; no core files.
+    fn play_role(role: &str) {
+        // SAFETY: this only disables core files, and the limit outlives the call.
         unsafe { libc::setrlimit(libc::RLIMIT_CORE, &libc::rlimit { rlim_cur: 0, rlim_max: 0 }) };
         match role.split('-').next() {
-            Some("info") => handle_by(foreign_with_info as *const () as usize, libc::SA_SIGINFO),
-            Some("plain") => handle_by(foreign_plain as *const () as usize, 0),
-            Some("default") => handle_by(libc::SIG_DFL, 0),
-            _ => handle_by(libc::SIG_IGN, 0),
+            Some("info") => set_handler(foreign_with_info as *const () as usize, libc::SA_SIGINFO),
+            Some("plain") => set_handler(foreign_plain as *const () as usize, 0),
+            Some("default") => set_handler(libc::SIG_DFL, 0),
+            _ => set_handler(libc::SIG_IGN, 0),
         }
         install().unwrap();
         if role.ends_with("sent") {
@@ -260,12 +264,12 @@ mod tests {
     #[test]
     fn what_is_not_ours_goes_to_whom_it_went_before() {
         if let Ok(role) = std::env::var(ROLE) {
-            act(&role);
+            play_role(&role);
         }
-        assert_eq!(run("info-fault").code(), Some(SEEN));
-        assert_eq!(run("info-sent").code(), Some(SEEN + 1));
-        assert_eq!(run("plain-fault").code(), Some(SEEN));
-        assert_eq!(run("plain-sent").code(), Some(SEEN));
+        assert_eq!(run("info-fault").code(), Some(HANDLED));
+        assert_eq!(run("info-sent").code(), Some(HANDLED + 1));
+        assert_eq!(run("plain-fault").code(), Some(HANDLED));
+        assert_eq!(run("plain-sent").code(), Some(HANDLED));
         assert_eq!(run("default-fault").signal(), Some(libc::SIGBUS));
         assert_eq!(run("default-sent").signal(), Some(libc::SIGBUS));
         assert_eq!(run("ignored-fault").signal(), Some(libc::SIGBUS));

@@ -1,4 +1,4 @@
-//! The few system calls that no safe wrapper offers.
+//! Socket and process system calls, including the few that have no suitable safe wrapper.
 #![allow(unsafe_code)]
 
 use std::io::{self, IoSlice};
@@ -10,31 +10,31 @@ use sansio::edge::Credentials;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-/// What one `recvmsg` brought.
+/// The result of one `recvmsg`.
 pub(crate) struct Received {
-    /// Bytes put into the buffer.
+    /// The number of bytes received.
     pub(crate) len: usize,
-    /// The sender, where the socket asks for credentials.
+    /// The sender, if `SO_PASSCRED` is set on the socket.
     pub(crate) sender: Option<Credentials>,
     /// The message was longer than the buffer.
     pub(crate) truncated: bool,
 }
 
-/// Receives without waiting, with the sender's credentials if the socket asks
-/// for them. Descriptors that come along are closed, also where there were more
-/// than fit: nix would report that and leave open those that did.
+/// Receives without blocking. Any descriptors that accompany the message are closed, even if the
+/// control buffer was too small for all of them. In that case, nix would return an error and leak
+/// those that did fit.
 pub(crate) fn receive(socket: impl AsFd, buffer: &mut [u8]) -> io::Result<Received> {
     receive_parts(socket, buffer, &mut Vec::new(), 0)
 }
 
-/// How long the next datagram is, which stays where it is.
+/// The length of the next datagram, which stays in the socket.
 pub(crate) fn next_len(socket: impl AsFd) -> io::Result<usize> {
     let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_PEEK | MsgFlags::MSG_TRUNC;
     Ok(nix::sys::socket::recv(socket.as_fd().as_raw_fd(), &mut [], flags)?)
 }
 
-/// Receives a datagram of up to `room` bytes beyond `head` without waiting: its
-/// start into `head`, the rest appended to `body`, without zeroing it first.
+/// Receives without blocking. The message fills `head` first, and up to `room` further bytes are
+/// appended to `body`, which is not zeroed beforehand.
 pub(crate) fn receive_parts(
     socket: impl AsFd,
     head: &mut [u8],
@@ -55,20 +55,20 @@ pub(crate) fn receive_parts(
     message.msg_control = control.as_mut_ptr().cast();
     message.msg_controllen = size_of_val(&control);
     let flags = libc::MSG_DONTWAIT | libc::MSG_CMSG_CLOEXEC;
-    // SAFETY: all buffers are as long as the header says and live on.
+    // SAFETY: all buffers have the lengths that the header states, and outlive the call.
     let len = unsafe { libc::recvmsg(socket.as_fd().as_raw_fd(), &raw mut message, flags) };
     let len = usize::try_from(len).map_err(|_| io::Error::last_os_error())?;
-    // SAFETY: what lies beyond `head` was written to the spare room.
+    // SAFETY: the kernel has written the bytes beyond `head` to the spare capacity.
     unsafe { body.set_len(body.len() + len.saturating_sub(head.len())) };
     let truncated = message.msg_flags & libc::MSG_TRUNC != 0;
     Ok(Received { len, sender: sender_of(&message), truncated })
 }
 
-/// The credentials in a received control message; descriptors are closed.
+/// Returns the credentials in the control messages, and closes any descriptors in them.
 fn sender_of(message: &libc::msghdr) -> Option<Credentials> {
     let mut sender = None;
-    // SAFETY: the kernel filled the control buffer in; the macros stay within it,
-    // and payloads are read unaligned and only by the length that they claim.
+    // SAFETY: the kernel has filled in the control buffer, and the macros stay within it. Payloads
+    // are read unaligned, and only up to the length in their header.
     unsafe {
         let mut item = libc::CMSG_FIRSTHDR(message);
         while let Some(header) = item.as_ref() {
@@ -88,7 +88,7 @@ fn sender_of(message: &libc::msghdr) -> Option<Credentials> {
     sender
 }
 
-/// Sends all parts as one message without waiting and without SIGPIPE.
+/// Sends all parts as one message, without blocking and without raising SIGPIPE.
 pub(crate) fn send(socket: impl AsFd, parts: &[&[u8]]) -> io::Result<usize> {
     let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
     let mut slices = [IoSlice::new(&[]), IoSlice::new(&[])];
@@ -100,13 +100,12 @@ pub(crate) fn send(socket: impl AsFd, parts: &[&[u8]]) -> io::Result<usize> {
     Ok(sendmsg::<()>(fd, &slices[..parts.len()], &[], flags, None)?)
 }
 
-/// Who made the other end of a connected stream socket; of a listener, who
-/// called `listen`.
+/// The credentials with which the peer of a stream socket called `connect` or `listen`.
 pub(crate) fn peer_credentials(socket: impl AsFd) -> io::Result<Credentials> {
     Ok(credentials(getsockopt(&socket, PeerCredentials)?))
 }
 
-/// The supplementary groups of whoever made the other end.
+/// The supplementary groups with which the peer of a stream socket connected.
 pub(crate) fn peer_groups(socket: impl AsFd) -> io::Result<Vec<u32>> {
     let mut groups = vec![0_u32; 32];
     loop {
@@ -135,13 +134,13 @@ pub(crate) fn peer_groups(socket: impl AsFd) -> io::Result<Vec<u32>> {
     }
 }
 
-/// Asks the kernel to attach the sender's credentials to what arrives, or not.
+/// Sets `SO_PASSCRED`, with which the kernel attaches the sender's credentials to each message.
 pub(crate) fn set_pass_credentials(socket: &impl AsFd, on: bool) -> io::Result<()> {
     Ok(setsockopt(socket, PassCred, &on)?)
 }
 
-/// Makes room for messages of `max` bytes, where there is less, as libqb does:
-/// the kernel doubles the value and cuts it to its own limit.
+/// Enlarges the socket buffers for messages of `max` bytes if necessary, as libqb does. The kernel
+/// doubles the value, and caps it at its own limit.
 pub(crate) fn set_buffer_sizes(socket: &impl AsFd, max: usize) -> io::Result<()> {
     if getsockopt(socket, SndBuf)? <= max {
         setsockopt(socket, SndBuf, &max)?;
@@ -152,17 +151,16 @@ pub(crate) fn set_buffer_sizes(socket: &impl AsFd, max: usize) -> io::Result<()>
     Ok(())
 }
 
-/// Whether a process of this id exists; in doubt it does.
+/// Whether a process with this ID exists. Any error other than `ESRCH` counts as yes.
 pub(crate) fn process_exists(pid: u32) -> bool {
     let Ok(pid) = i32::try_from(pid) else { return false };
     pid > 0
         && nix::sys::signal::kill(nix::unistd::Pid::from_raw(pid), None) != Err(nix::Error::ESRCH)
 }
 
-/// Has the runtime watch a descriptor for reading.
+/// Registers a descriptor with tokio for read readiness.
 pub(crate) fn readable(fd: impl Into<OwnedFd>) -> io::Result<AsyncFd<OwnedFd>> {
-    // SAFETY: an owned descriptor stays open and the same while the `AsyncFd`
-    // owns it.
+    // SAFETY: the descriptor is owned, so it stays open and unchanged while the `AsyncFd` holds it.
     let registered = unsafe { AsyncFd::register_with_interest(fd.into(), Interest::READABLE) };
     registered.map_err(io::Error::from)
 }
@@ -172,6 +170,6 @@ fn credentials(c: UnixCredentials) -> Credentials {
 }
 
 fn close_received(fd: RawFd) {
-    // SAFETY: the kernel just made this descriptor for us, and nobody knows it.
+    // SAFETY: the kernel has just created this descriptor, and nothing else owns it.
     drop(unsafe { OwnedFd::from_raw_fd(fd) });
 }

@@ -1,5 +1,4 @@
-//! What becomes of a datagram at the door of a receiver: taken, or refused,
-//! counted, and now and then reported.
+//! Accepts or rejects each received datagram, counts the rejections, and decides which to log.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -7,54 +6,54 @@ use std::net::IpAddr;
 use sansio::Mono;
 use sansio::cluster::Node;
 
-use crate::{Guard, Reports, Stamp, Verdict};
+use crate::{ReplayGuard, Reports, Stamp, Verdict};
 
-/// Why a datagram is refused. Nothing of it was believed.
+/// Why a datagram was rejected. A rejected datagram has no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Why {
-    /// It has no envelope: its sender has no key configured.
+pub enum RejectReason {
+    /// It has no envelope, so its sender has no key configured.
     NotAuthenticated,
-    /// Its MAC does not verify: another key, another suite, or tampered with.
+    /// Its MAC does not verify: the sender has another key or suite, or it was modified.
     InvalidDigest,
-    /// Its MAC verifies and it still cannot be read: a fault of its sender.
+    /// Its MAC verifies but it cannot be decoded, which is the sender's fault.
     Malformed,
-    /// It was taken before, or is so old that nobody can tell.
+    /// It was accepted before, or is too old for the replay window.
     Repeated,
-    /// It is from an earlier life of its sender than one that was heard already.
-    EarlierLife,
-    /// It bears this node's own number.
+    /// A datagram from a later incarnation of its sender has already been accepted.
+    EarlierIncarnation,
+    /// It has this node's own ID as its sender.
     Own,
-    /// Its sender is beyond the number that is remembered.
+    /// Its sender is new, and the limit on tracked senders has been reached.
     TooManySenders,
 }
 
-impl Why {
-    /// All of them, in the order of their counts.
+impl RejectReason {
+    /// All reasons, in the order of their discriminants.
     pub const ALL: [Self; 7] = [
         Self::NotAuthenticated,
         Self::InvalidDigest,
         Self::Malformed,
         Self::Repeated,
-        Self::EarlierLife,
+        Self::EarlierIncarnation,
         Self::Own,
         Self::TooManySenders,
     ];
 
-    /// The last word of its key in the map of statistics.
+    /// The last component of its key in the statistics map, `stats.crypto.*`.
     pub fn name(self) -> &'static str {
         match self {
             Self::NotAuthenticated => "not_authenticated",
             Self::InvalidDigest => "invalid_digest",
             Self::Malformed => "malformed",
             Self::Repeated => "repeated",
-            Self::EarlierLife => "earlier_life",
+            Self::EarlierIncarnation => "earlier_life",
             Self::Own => "own",
             Self::TooManySenders => "too_many_senders",
         }
     }
 }
 
-impl fmt::Display for Why {
+impl fmt::Display for RejectReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NotAuthenticated => {
@@ -71,7 +70,7 @@ impl fmt::Display for Why {
             Self::Repeated => {
                 "repeated: the network duplicated the datagram, or it is a replay attack"
             }
-            Self::EarlierLife => {
+            Self::EarlierIncarnation => {
                 "sent before the sender's last restart: it is a replay attack, or the sender's \
                  clock was set back and its state directory was lost"
             }
@@ -83,69 +82,70 @@ impl fmt::Display for Why {
     }
 }
 
-/// A refused datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Refusal {
-    /// Why.
-    pub why: Why,
-    /// When it is time for a line: how many have been refused from that address
-    /// since the last one [CRYPT-7].
+pub struct Rejection {
+    #[deprecated = "later:why=reason"]
+    pub why: RejectReason,
+    /// [CRYPT-7] Set if this rejection should be logged. It is the number of datagrams rejected
+    /// from the same address since the last log line.
+    #[deprecated = "later:report=count_to_log"]
     pub report: Option<u64>,
 }
 
-/// A receiver's judgement of everything that comes in on its links.
+/// The replay protection and rejection counters for all links of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Gate {
+pub struct DatagramFilter {
     me: Node,
     address: IpAddr,
-    guard: Guard,
-    reports: Reports,
-    refused: [u64; Why::ALL.len()],
+    replay_guard: ReplayGuard,
+    log_limiter: Reports,
+    rejected: [u64; RejectReason::ALL.len()],
 }
 
-impl Gate {
-    /// The door of node `me`, which sends from `address`.
+impl DatagramFilter {
+    /// Creates the filter of node `me`, which sends from `address`.
     pub fn new(me: Node, address: IpAddr) -> Self {
-        let (guard, reports) = (Guard::new(), Reports::new());
-        Self { me, address, guard, reports, refused: [0; Why::ALL.len()] }
+        let (replay_guard, log_limiter) = (ReplayGuard::new(), Reports::new());
+        Self { me, address, replay_guard, log_limiter, rejected: [0; RejectReason::ALL.len()] }
     }
 
-    /// Judges what came from `from`: its stamp, if it has been verified.
+    /// Accepts or rejects a datagram from `from`. `verified` is its stamp if its MAC has verified,
+    /// and otherwise the reason why it could not be opened.
     ///
     /// # Errors
-    /// It is refused, and counted.
-    pub fn judge(
+    /// The datagram is rejected, and has been counted.
+    pub fn check(
         &mut self,
         now: Mono,
         from: IpAddr,
-        verified: Result<Stamp, Why>,
-    ) -> Result<(), Refusal> {
-        let why = match verified.and_then(|stamp| self.fresh(stamp)) {
+        verified: Result<Stamp, RejectReason>,
+    ) -> Result<(), Rejection> {
+        let reason = match verified.and_then(|stamp| self.check_replay(stamp)) {
             Ok(()) => return Ok(()),
-            Err(why) => why,
+            Err(reason) => reason,
         };
-        self.refused[why as usize] += 1;
-        // What is broadcast comes back; that is nobody's fault.
-        let is_echo = why == Why::Own && from == self.address;
-        let report = if is_echo { None } else { self.reports.refused(now, from) };
-        Err(Refusal { why, report })
+        self.rejected[reason as usize] += 1;
+        // [CRYPT-9] A node receives its own broadcasts, which is normal and not logged.
+        let is_echo = reason == RejectReason::Own && from == self.address;
+        let report = if is_echo { None } else { self.log_limiter.refused(now, from) };
+        Err(Rejection { why: reason, report })
     }
 
-    fn fresh(&mut self, stamp: Stamp) -> Result<(), Why> {
+    fn check_replay(&mut self, stamp: Stamp) -> Result<(), RejectReason> {
         if stamp.sender == self.me {
-            return Err(Why::Own);
+            return Err(RejectReason::Own);
         }
-        match self.guard.admit(stamp) {
+        match self.replay_guard.admit(stamp) {
             Verdict::Fresh => Ok(()),
-            Verdict::Repeated => Err(Why::Repeated),
-            Verdict::EarlierLife => Err(Why::EarlierLife),
-            Verdict::TooManySenders => Err(Why::TooManySenders),
+            Verdict::Repeated => Err(RejectReason::Repeated),
+            Verdict::EarlierIncarnation => Err(RejectReason::EarlierIncarnation),
+            Verdict::TooManySenders => Err(RejectReason::TooManySenders),
         }
     }
 
-    /// How many datagrams were refused, by reason.
-    pub fn refused(&self) -> impl Iterator<Item = (Why, u64)> + '_ {
-        Why::ALL.into_iter().zip(self.refused)
+    /// The number of rejected datagrams for each reason.
+    pub fn rejection_counts(&self) -> impl Iterator<Item = (RejectReason, u64)> + '_ {
+        RejectReason::ALL.into_iter().zip(self.rejected)
     }
 }
 
@@ -153,8 +153,8 @@ impl Gate {
 mod tests {
     use super::*;
 
-    fn gate() -> Gate {
-        Gate::new(Node(1), "10.0.0.1".parse().unwrap())
+    fn filter() -> DatagramFilter {
+        DatagramFilter::new(Node(1), "10.0.0.1".parse().unwrap())
     }
 
     fn stamp(node: u32, counter: u64) -> Stamp {
@@ -163,27 +163,30 @@ mod tests {
 
     #[test]
     fn every_reason_has_its_count() {
-        assert!(Why::ALL.iter().enumerate().all(|(at, why)| *why as usize == at));
-        let (mut gate, from) = (gate(), "10.0.0.2".parse().unwrap());
-        let mut judge = |verified| gate.judge(Mono(1), from, verified).map_err(|r| r.why);
-        assert_eq!(judge(Ok(stamp(2, 1))), Ok(()));
-        assert_eq!(judge(Ok(stamp(2, 1))), Err(Why::Repeated));
-        assert_eq!(judge(Ok(Stamp { start: 4, ..stamp(2, 2) })), Err(Why::EarlierLife));
-        assert_eq!(judge(Ok(stamp(1, 1))), Err(Why::Own));
-        assert_eq!(judge(Err(Why::InvalidDigest)), Err(Why::InvalidDigest));
-        assert_eq!(judge(Err(Why::NotAuthenticated)), Err(Why::NotAuthenticated));
-        assert_eq!(judge(Err(Why::Malformed)), Err(Why::Malformed));
-        let refused: Vec<u64> = gate.refused().map(|(_, count)| count).collect();
+        assert!(RejectReason::ALL.iter().enumerate().all(|(at, reason)| *reason as usize == at));
+        let (mut filter, from) = (filter(), "10.0.0.2".parse().unwrap());
+        let mut check = |verified| filter.check(Mono(1), from, verified).map_err(|r| r.why);
+        assert_eq!(check(Ok(stamp(2, 1))), Ok(()));
+        assert_eq!(check(Ok(stamp(2, 1))), Err(RejectReason::Repeated));
+        assert_eq!(
+            check(Ok(Stamp { start: 4, ..stamp(2, 2) })),
+            Err(RejectReason::EarlierIncarnation)
+        );
+        assert_eq!(check(Ok(stamp(1, 1))), Err(RejectReason::Own));
+        assert_eq!(check(Err(RejectReason::InvalidDigest)), Err(RejectReason::InvalidDigest));
+        assert_eq!(check(Err(RejectReason::NotAuthenticated)), Err(RejectReason::NotAuthenticated));
+        assert_eq!(check(Err(RejectReason::Malformed)), Err(RejectReason::Malformed));
+        let rejected: Vec<u64> = filter.rejection_counts().map(|(_, count)| count).collect();
         assert_eq!(refused, [1, 1, 1, 1, 1, 1, 0]);
     }
 
     #[test]
     fn an_echo_of_a_broadcast_is_counted_and_not_reported() {
-        let mut gate = gate();
-        let (own, other) = (gate.address, "10.0.0.2".parse().unwrap());
-        let echo = gate.judge(Mono(1), own, Ok(stamp(1, 1)));
-        assert_eq!(echo, Err(Refusal { why: Why::Own, report: None }));
-        let twin = gate.judge(Mono(1), other, Ok(stamp(1, 1)));
-        assert_eq!(twin, Err(Refusal { why: Why::Own, report: Some(1) }));
+        let mut filter = filter();
+        let (own, other) = (filter.address, "10.0.0.2".parse().unwrap());
+        let echo = filter.check(Mono(1), own, Ok(stamp(1, 1)));
+        assert_eq!(echo, Err(Rejection { why: RejectReason::Own, report: None }));
+        let twin = filter.check(Mono(1), other, Ok(stamp(1, 1)));
+        assert_eq!(twin, Err(Rejection { why: RejectReason::Own, report: Some(1) }));
     }
 }

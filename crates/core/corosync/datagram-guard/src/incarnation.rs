@@ -1,29 +1,33 @@
-//! A sender's lives, and the numbers of its datagrams.
+//! The sender's side: chooses the start of a new incarnation, and stamps its datagrams.
 
 use sansio::cluster::Node;
 use sansio::mutant;
 
 use crate::Stamp;
 
-/// The state file that holds a node's last start: eight bytes, little-endian.
+/// The name of the state file that holds a node's last start, as eight little-endian bytes.
+#[deprecated = "later:start_file=start_file_name"]
 pub fn start_file(node: Node) -> String {
     format!("datagram_start_{}", node.0)
 }
 
-/// A life that has been chosen and is not on disk yet: nothing can be stamped.
+/// A new incarnation whose start is not on disk yet, and which therefore cannot stamp datagrams.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Life=Incarnation"]
 pub struct Life {
     sender: Node,
     start: u64,
 }
 
 impl Life {
-    /// A new life: `stored` is the content of [`start_file`] as the last one left it,
-    /// `clock` nanoseconds of the wall clock. A clock that was set back must not
-    /// make this life look like an earlier one [CRYPT-6].
+    /// Chooses the start of a new incarnation. `stored` is the content of [`start_file_name`], and
+    /// `clock` is the wall clock in nanoseconds.
+    ///
+    /// [CRYPT-6] The start exceeds the stored one even if the clock was set back. Otherwise peers
+    /// would reject this incarnation as an earlier one.
     ///
     /// # Errors
-    /// The stored bytes are no start, or one that nothing can follow.
+    /// The file is damaged.
     pub fn begin(sender: Node, stored: Option<&[u8]>, clock: u64) -> Result<Self, String> {
         let last = stored.map(|bytes| {
             let bytes = bytes
@@ -31,27 +35,29 @@ impl Life {
                 .map_err(|_| format!("it has {} bytes instead of 8", bytes.len()))?;
             Ok::<u64, String>(u64::from_le_bytes(bytes))
         });
-        let after = match last.transpose()? {
+        let min_start = match last.transpose()? {
             None => 0,
             Some(_) if mutant::active("CRYPT-6/remove") => 0,
             Some(last) if mutant::active("CRYPT-6/weaken") => last,
             Some(last) => last.checked_add(1).ok_or("the stored value is out of range")?,
         };
-        Ok(Self { sender, start: clock.max(after) })
+        Ok(Self { sender, start: clock.max(min_start) })
     }
 
-    /// What [`start_file`] must hold before [`Life::is_stored`] is called.
+    /// The bytes that must be durable in [`start_file_name`] before [`Self::into_stamper`] is
+    /// called.
     pub fn bytes(&self) -> [u8; 8] {
         self.start.to_le_bytes()
     }
 
-    /// The file is on disk: datagrams may leave [CRYPT-6].
+    /// [CRYPT-6] Allows datagrams to be sent. The caller must have stored [`Self::bytes`] durably.
+    #[deprecated = "later:is_stored=into_stamper"]
     pub fn is_stored(self) -> Stamper {
         Stamper { sender: self.sender, start: self.start, counter: 0 }
     }
 }
 
-/// The sender's numbers, of a life that is on disk.
+/// Stamps the datagrams of an incarnation whose start is on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stamper {
     sender: Node,
@@ -60,13 +66,12 @@ pub struct Stamper {
 }
 
 impl Stamper {
-    /// Whose datagrams these are.
     pub fn sender(&self) -> Node {
         self.sender
     }
 
-    /// The stamp of the next datagram; None when the life's numbers are used up
-    /// and the process must be restarted (2^64 - 1 datagrams).
+    /// The stamp for the next datagram. After 2^64 - 1 datagrams this returns `None`, and the
+    /// process must be restarted.
     pub fn next_stamp(&mut self) -> Option<Stamp> {
         self.counter = self.counter.checked_add(1)?;
         Some(Stamp { sender: self.sender, start: self.start, counter: self.counter })
@@ -79,9 +84,10 @@ mod tests {
 
     fn start(stored: Option<u64>, clock: u64) -> u64 {
         let stored = stored.map(u64::to_le_bytes);
-        let life = Life::begin(Node(1), stored.as_ref().map(<[u8; 8]>::as_slice), clock).unwrap();
-        assert_eq!(life.bytes(), life.start.to_le_bytes());
-        life.is_stored().next_stamp().unwrap().start
+        let incarnation =
+            Life::begin(Node(1), stored.as_ref().map(<[u8; 8]>::as_slice), clock).unwrap();
+        assert_eq!(incarnation.bytes(), incarnation.start.to_le_bytes());
+        incarnation.is_stored().next_stamp().unwrap().start
     }
 
     #[test]

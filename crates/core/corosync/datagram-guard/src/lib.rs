@@ -1,13 +1,12 @@
-//! Which authenticated datagrams are fresh.
+//! Replay protection for authenticated datagrams.
 //!
-//! The ciphers live in the io crate `crypto`; what is decided here stands behind
-//! a verified MAC: a sender's node, its *start* (a number that grows with each
-//! life of the sender's process) and its *counter* (which grows with each
-//! datagram). A datagram is taken once, and none of an earlier life is taken
-//! after one of a later life. [`Gate`] puts that together for a receiver, with
-//! counts and reports; [`Life`] and [`Stamper`] are the sender's side.
-//! Requirements: docs/spec/crypto.md, CRYPT-4 to CRYPT-7. [`MUTANTS`] lists the
-//! mistakes that a campaign plants.
+//! The I/O crate `crypto` verifies the MAC, and this crate then checks the datagram's [`Stamp`]. A
+//! datagram is accepted at most once. None from an earlier *incarnation*, which is one run of the
+//! sender's process, is accepted after one from a later incarnation.
+//!
+//! [`DatagramFilter`] is the receiver's side, and adds counters and log rate limits.
+//! [`Incarnation`] and [`Stamper`] are the sender's side. The requirements are CRYPT-4 to CRYPT-7
+//! in `docs/spec/crypto.md`.
 
 mod filter;
 mod incarnation;
@@ -19,12 +18,12 @@ use std::collections::BTreeMap;
 use sansio::cluster::Node;
 use sansio::mutant;
 
-pub use filter::{Gate, Refusal, Why};
+pub use filter::{DatagramFilter, RejectReason, Rejection};
 pub use incarnation::{Life, Stamper, start_file};
 pub use log_limiter::Reports;
-use window::Window;
+use window::ReplayWindow;
 
-/// The mistakes that can be planted.
+/// The mutants that the tests must detect.
 pub const MUTANTS: &[&str] = &[
     "CRYPT-4/remove",
     "CRYPT-4/weaken",
@@ -34,90 +33,88 @@ pub const MUTANTS: &[&str] = &[
     "CRYPT-6/weaken",
 ];
 
-/// Senders that a guard remembers; a key holder that invents node numbers
-/// cannot make it grow beyond.
+/// The most senders that are tracked, so that a key holder cannot exhaust memory with invented node
+/// IDs.
 const MAX_SENDERS: usize = 1024;
 
-/// What stands under the MAC beside the payload.
+/// The header fields that identify a datagram. The MAC covers them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stamp {
-    /// The sender's node number.
     pub sender: Node,
-    /// Grows with each life of the sender.
+    /// Identifies the sender's incarnation, and increases with each restart.
     pub start: u64,
-    /// Grows with each datagram of a life, from 1.
+    /// Numbers the datagrams of an incarnation, from 1.
     pub counter: u64,
 }
 
-/// What becomes of a datagram.
+/// The result of the replay check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Not seen before: take it.
+    /// The datagram is new, and is accepted.
     Fresh,
-    /// Seen before, or so old that nobody can tell.
+    /// It was accepted before, or is too old for the replay window.
     Repeated,
-    /// From an earlier life of its sender than one that was heard already.
-    EarlierLife,
-    /// From a sender beyond the number that is remembered.
+    /// A datagram from a later incarnation of its sender has already been accepted.
+    EarlierIncarnation,
+    /// Its sender is new, and the limit on tracked senders has been reached.
     TooManySenders,
 }
 
-/// A sender's last known life.
+/// The latest known incarnation of a sender.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Sender {
+struct SenderState {
     start: u64,
-    window: Window,
+    window: ReplayWindow,
 }
 
-impl Sender {
-    fn take(&mut self, counter: u64) -> Verdict {
-        if self.window.take(counter) { Verdict::Fresh } else { Verdict::Repeated }
+impl SenderState {
+    fn accept(&mut self, counter: u64) -> Verdict {
+        if self.window.accept(counter) { Verdict::Fresh } else { Verdict::Repeated }
     }
 }
 
-/// The receiver's memory of what it has taken.
+/// Tracks the datagrams that have been accepted from each sender.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Guard {
-    senders: BTreeMap<Node, Sender>,
+pub struct ReplayGuard {
+    senders: BTreeMap<Node, SenderState>,
 }
 
-impl Guard {
-    /// Remembers nothing yet.
+impl ReplayGuard {
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Judges a datagram whose MAC has been verified, and remembers it if it is
-    /// fresh [CRYPT-4] [CRYPT-5].
+    /// [CRYPT-4] [CRYPT-5] Checks a datagram whose MAC has been verified, and records it if it is
+    /// fresh.
     pub fn admit(&mut self, stamp: Stamp) -> Verdict {
-        let full = self.senders.len() >= MAX_SENDERS;
+        let is_full = self.senders.len() >= MAX_SENDERS;
         match self.senders.get_mut(&stamp.sender) {
-            None if full => Verdict::TooManySenders,
-            None => self.new_life(stamp),
-            Some(known) if stamp.start > known.start => self.new_life(stamp),
+            None if is_full => Verdict::TooManySenders,
+            None => self.start_incarnation(stamp),
+            Some(known) if stamp.start > known.start => self.start_incarnation(stamp),
             Some(known) if stamp.start < known.start => {
                 if mutant::active("CRYPT-5/remove") {
-                    return self.new_life(stamp);
+                    return self.start_incarnation(stamp);
                 }
                 if mutant::active("CRYPT-5/weaken") && stamp.counter > known.window.highest() {
-                    return known.take(stamp.counter);
+                    return known.accept(stamp.counter);
                 }
-                Verdict::EarlierLife
+                Verdict::EarlierIncarnation
             }
-            Some(known) => known.take(stamp.counter),
+            Some(known) => known.accept(stamp.counter),
         }
     }
 
-    fn new_life(&mut self, stamp: Stamp) -> Verdict {
-        let mut life = Sender { start: stamp.start, window: Window::default() };
-        let verdict = life.take(stamp.counter);
+    fn start_incarnation(&mut self, stamp: Stamp) -> Verdict {
+        let mut sender = SenderState { start: stamp.start, window: ReplayWindow::default() };
+        let verdict = sender.accept(stamp.counter);
         if verdict == Verdict::Fresh {
-            self.senders.insert(stamp.sender, life);
+            self.senders.insert(stamp.sender, sender);
         }
         verdict
     }
 
-    /// Forgets nodes that are no longer configured.
+    /// Removes the state of nodes that are no longer configured.
     pub fn retain(&mut self, is_configured: impl Fn(Node) -> bool) {
         self.senders.retain(|node, _| is_configured(*node));
     }
@@ -135,7 +132,7 @@ mod tests {
 
     #[test]
     fn a_datagram_is_taken_once_in_whatever_order() {
-        let mut guard = Guard::new();
+        let mut guard = ReplayGuard::new();
         let mut counters: Vec<u64> = (1..=500).collect();
         let mut rng = Rng::new(3);
         for at in (1..counters.len()).rev() {
@@ -152,7 +149,7 @@ mod tests {
 
     #[test]
     fn what_is_older_than_the_window_is_refused() {
-        let mut guard = Guard::new();
+        let mut guard = ReplayGuard::new();
         assert_eq!(guard.admit(stamp(9, 5000)), Verdict::Fresh);
         assert_eq!(guard.admit(stamp(9, 5000 - window::SIZE)), Verdict::Repeated);
         assert_eq!(guard.admit(stamp(9, 5001 - window::SIZE)), Verdict::Fresh);
@@ -160,17 +157,17 @@ mod tests {
 
     #[test]
     fn a_later_life_ends_the_earlier_one() {
-        let mut guard = Guard::new();
+        let mut guard = ReplayGuard::new();
         assert_eq!(guard.admit(stamp(9, 100)), Verdict::Fresh);
         assert_eq!(guard.admit(stamp(10, 1)), Verdict::Fresh);
-        assert_eq!(guard.admit(stamp(9, 101)), Verdict::EarlierLife);
+        assert_eq!(guard.admit(stamp(9, 101)), Verdict::EarlierIncarnation);
         assert_eq!(guard.admit(stamp(10, 1)), Verdict::Repeated);
         assert_eq!(guard.admit(stamp(10, 2)), Verdict::Fresh);
     }
 
     #[test]
     fn counter_zero_is_refused_and_the_last_is_taken_once() {
-        let mut guard = Guard::new();
+        let mut guard = ReplayGuard::new();
         assert_eq!(guard.admit(stamp(1, 0)), Verdict::Repeated);
         assert_eq!(guard.admit(stamp(1, u64::MAX)), Verdict::Fresh);
         assert_eq!(guard.admit(stamp(1, u64::MAX)), Verdict::Repeated);
@@ -178,7 +175,7 @@ mod tests {
 
     #[test]
     fn invented_senders_cannot_fill_the_memory() {
-        let mut guard = Guard::new();
+        let mut guard = ReplayGuard::new();
         for node in 0..1024 {
             let stamp = Stamp { sender: Node(node), start: 1, counter: 1 };
             assert_eq!(guard.admit(stamp), Verdict::Fresh);

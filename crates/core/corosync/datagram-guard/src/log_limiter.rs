@@ -1,4 +1,4 @@
-//! How often an administrator hears of datagrams that do not verify.
+//! [CRYPT-7] Limits the rate of log lines about rejected datagrams.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -6,36 +6,38 @@ use std::time::Duration;
 
 use sansio::Mono;
 
-/// One line per address in this time [CRYPT-7].
-const EVERY: Duration = Duration::from_secs(60);
-/// Addresses remembered; a flood of forged sources beyond is only counted.
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
+/// The most addresses that are tracked. Datagrams from further ones, such as a flood of forged
+/// sources, are only counted.
 const MAX_ADDRESSES: usize = 256;
 
-/// Limits the lines about refused datagrams to one per address and minute.
+/// Allows one log line a minute for each source address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Reports=RejectionLogLimiter"]
 pub struct Reports {
+    /// For each address, the time of the last log line and the number of rejections since then.
     last: BTreeMap<IpAddr, (Mono, u64)>,
     unreported: u64,
 }
 
 impl Reports {
-    /// Nothing reported yet.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Notes a refused datagram from `address`. Some when it is time for a line:
-    /// how many were refused from there since the last one, this one included.
+    /// Records a rejected datagram from `address`. If a line is due, returns the number of
+    /// rejections since the last one, including this one.
+    #[deprecated = "later:refused=on_rejected"]
     pub fn refused(&mut self, now: Mono, address: IpAddr) -> Option<u64> {
         if !self.last.contains_key(&address) && self.last.len() >= MAX_ADDRESSES {
-            self.last.retain(|_, (at, _)| now - *at < EVERY);
+            self.last.retain(|_, (at, _)| now - *at < LOG_INTERVAL);
             if self.last.len() >= MAX_ADDRESSES {
                 self.unreported += 1;
                 return None;
             }
         }
         match self.last.get_mut(&address) {
-            Some((at, count)) if now - *at < EVERY => {
+            Some((at, count)) if now - *at < LOG_INTERVAL => {
                 *count += 1;
                 None
             }
@@ -51,7 +53,7 @@ impl Reports {
         }
     }
 
-    /// Refused datagrams that belong to no remembered address.
+    /// The number of rejected datagrams from addresses that could not be tracked.
     pub fn unreported(&self) -> u64 {
         self.unreported
     }
@@ -63,22 +65,22 @@ mod tests {
 
     #[test]
     fn one_line_per_address_and_minute() {
-        let mut reports = Reports::new();
+        let mut limiter = Reports::new();
         let (a, b) = ("10.0.0.1".parse().unwrap(), "10.0.0.2".parse().unwrap());
         let at = |seconds: u64| Mono(seconds * 1_000_000_000);
-        assert_eq!(reports.refused(at(1), a), Some(1));
-        assert_eq!(reports.refused(at(2), a), None);
-        assert_eq!(reports.refused(at(3), b), Some(1));
-        assert_eq!(reports.refused(at(60), a), None);
-        assert_eq!(reports.refused(at(61), a), Some(3));
+        assert_eq!(limiter.refused(at(1), a), Some(1));
+        assert_eq!(limiter.refused(at(2), a), None);
+        assert_eq!(limiter.refused(at(3), b), Some(1));
+        assert_eq!(limiter.refused(at(60), a), None);
+        assert_eq!(limiter.refused(at(61), a), Some(3));
     }
 
     #[test]
     fn a_flood_of_forged_sources_is_only_counted() {
-        let mut reports = Reports::new();
+        let mut limiter = Reports::new();
         let address = |n: u32| IpAddr::from(std::net::Ipv4Addr::from(n));
-        let lines = (0..10_000).filter(|n| reports.refused(Mono(1), address(*n)).is_some());
+        let lines = (0..10_000).filter(|n| limiter.refused(Mono(1), address(*n)).is_some());
         assert_eq!(lines.count(), MAX_ADDRESSES);
-        assert_eq!(reports.unreported(), 10_000 - MAX_ADDRESSES as u64);
+        assert_eq!(limiter.unreported(), 10_000 - MAX_ADDRESSES as u64);
     }
 }

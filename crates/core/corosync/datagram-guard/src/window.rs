@@ -1,24 +1,24 @@
-//! The counters of one life that have been taken.
+//! The sliding window of counters that have been accepted from one incarnation.
 
 use sansio::mutant;
 
-/// How far behind the highest counter a datagram may come and still be taken.
+/// A counter that is this far or further below the highest one is rejected.
 pub(crate) const SIZE: u64 = 1024;
 
 const WORDS: usize = 16;
 
-/// The highest counter taken, and which of the [`SIZE`] up to it have been: bit
-/// `c % SIZE` belongs to counter `c`.
+/// The highest accepted counter, and a bitmap of the last [`SIZE`] counters in which bit `c % SIZE`
+/// belongs to counter `c`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Window {
+pub(crate) struct ReplayWindow {
     highest: u64,
-    taken: [u64; WORDS],
+    accepted: [u64; WORDS],
 }
 
-impl Window {
-    /// Takes `counter`; false when it was taken before or is too old
-    /// to tell [CRYPT-4].
-    pub(crate) fn take(&mut self, counter: u64) -> bool {
+impl ReplayWindow {
+    /// [CRYPT-4] Records `counter`, and returns false if it was accepted before or is too old for
+    /// the window.
+    pub(crate) fn accept(&mut self, counter: u64) -> bool {
         let size = if mutant::active("CRYPT-4/weaken") { 4 * SIZE } else { SIZE };
         if counter == 0 || self.highest.saturating_sub(counter) >= size {
             return false;
@@ -26,31 +26,32 @@ impl Window {
         if counter > self.highest {
             self.advance(counter);
         }
-        let (word, bit) = place(counter);
-        let fresh = self.taken[word] & bit == 0 || mutant::active("CRYPT-4/remove");
-        self.taken[word] |= bit;
-        fresh
+        let (word, bit) = bit_position(counter);
+        let is_fresh = self.accepted[word] & bit == 0 || mutant::active("CRYPT-4/remove");
+        self.accepted[word] |= bit;
+        is_fresh
     }
 
     pub(crate) fn highest(&self) -> u64 {
         self.highest
     }
 
+    /// Slides the window forward, and clears the bits that now belong to new counters.
     fn advance(&mut self, highest: u64) {
         let steps = highest - self.highest;
         if steps >= SIZE {
-            self.taken = [0; WORDS];
+            self.accepted = [0; WORDS];
         } else {
             for counter in self.highest + 1..=highest {
-                let (word, bit) = place(counter);
-                self.taken[word] &= !bit;
+                let (word, bit) = bit_position(counter);
+                self.accepted[word] &= !bit;
             }
         }
         self.highest = highest;
     }
 }
 
-fn place(counter: u64) -> (usize, u64) {
+fn bit_position(counter: u64) -> (usize, u64) {
     let slot = counter % SIZE;
     let word = usize::try_from(slot / 64).expect("below WORDS");
     (word, 1 << (slot % 64))

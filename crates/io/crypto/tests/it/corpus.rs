@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crypto::envelope::Envelope;
 use crypto::{Authkey, Cipher, Hash};
-use datagram_guard::{Gate, Why};
+use datagram_guard::{DatagramFilter, RejectReason};
 use sansio::cluster::Node;
 use sansio::{Mono, Rng};
 
@@ -13,22 +13,22 @@ const MUTATIONS: usize = 3000;
 const HASHES: [Hash; 5] = [Hash::Md5, Hash::Sha1, Hash::Sha256, Hash::Sha384, Hash::Sha512];
 const CIPHERS: [Cipher; 4] = [Cipher::None, Cipher::Aes128, Cipher::Aes192, Cipher::Aes256];
 
-/// As the fuzz target does: the first byte chooses the suite, and whether the
-/// rest gets a MAC. What the first and the second of two such are.
-fn read(bytes: &[u8], envelopes: &[Envelope]) -> [Result<(), Why>; 2] {
+/// Opens a datagram twice, and returns both results. As in the fuzz target, the first byte selects
+/// the suite and whether the rest gets a valid MAC.
+fn read(bytes: &[u8], envelopes: &[Envelope]) -> [Result<(), RejectReason>; 2] {
     let (choice, rest) =
         bytes.split_first().map_or((0, bytes), |(c, rest)| (usize::from(*c), rest));
     let envelope = &envelopes[choice % 20];
-    let datagram = if choice < 20 { rest.to_vec() } else { envelope.signed(rest) };
-    let mut gate = Gate::new(Node(1), IpAddr::from([10, 0, 0, 1]));
-    let mut judge = || {
+    let datagram = if choice < 20 { rest.to_vec() } else { envelope.with_mac(rest) };
+    let mut filter = DatagramFilter::new(Node(1), IpAddr::from([10, 0, 0, 1]));
+    let mut check = || {
         let stamp = envelope.open(&datagram).map(|(stamp, clear)| {
             assert!(clear.len() < datagram.len());
             stamp
         });
-        gate.judge(Mono(1), IpAddr::from([10, 0, 0, 2]), stamp).map_err(|refusal| refusal.why)
+        filter.check(Mono(1), IpAddr::from([10, 0, 0, 2]), stamp).map_err(|rejection| rejection.why)
     };
-    [judge(), judge()]
+    [check(), check()]
 }
 
 fn envelopes() -> Vec<Envelope> {
@@ -62,22 +62,22 @@ fn sealed_datagrams_are_read_without_trust() {
                     _ => {}
                 }
             }
-            // Whatever it is, it is not taken twice.
+            // No datagram is accepted twice.
             assert_ne!(read(&bytes, &envelopes)[1], Ok(()));
         }
     }
     let same = |why| [Err(why), Err(why)];
-    let taken = [Ok(()), Err(Why::Repeated)];
+    let taken = [Ok(()), Err(RejectReason::Repeated)];
     let expected = [
-        ("bad-padding", same(Why::Malformed)),
-        ("cipher-of-another-suite", same(Why::Malformed)),
-        ("clear", same(Why::NotAuthenticated)),
-        ("counter-zero", same(Why::Repeated)),
-        ("empty", same(Why::NotAuthenticated)),
-        ("header-alone", same(Why::InvalidDigest)),
+        ("bad-padding", same(RejectReason::Malformed)),
+        ("cipher-of-another-suite", same(RejectReason::Malformed)),
+        ("clear", same(RejectReason::NotAuthenticated)),
+        ("counter-zero", same(RejectReason::Repeated)),
+        ("empty", same(RejectReason::NotAuthenticated)),
+        ("header-alone", same(RejectReason::InvalidDigest)),
         ("no-payload", taken),
-        ("no-vector", same(Why::Malformed)),
-        ("own-number", same(Why::Own)),
+        ("no-vector", same(RejectReason::Malformed)),
+        ("own-number", same(RejectReason::Own)),
         ("token", taken),
         ("whole-aes256", taken),
     ];

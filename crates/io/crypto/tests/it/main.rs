@@ -1,3 +1,3 @@
-//! Hostile bytes.
+//! Invalid and forged datagrams.
 
 mod corpus;

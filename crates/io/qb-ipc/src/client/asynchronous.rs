@@ -1,10 +1,10 @@
-//! The client for daemons, on a tokio runtime.
+//! The client for daemons, which runs on tokio.
 //!
 //! ```text
-//!   stream socket ----------- liveness, doorbells of events (SHM) --+
-//!   ring of responses -> waiter thread -> eventfd (SHM) ------------+-> poll_event
+//!   stream socket ----------- hangup, event notifications (SHM) ----+
+//!   response ring buffer -> waiter thread -> eventfd (SHM) ---------+-> poll_event
 //!   datagram sockets -------- responses, events (SOCKET) -----------+
-//!   timer ------------------- requests that wait for room ----------+
+//!   timer ------------------- retries of queued requests -----------+
 //! ```
 
 use std::collections::VecDeque;
@@ -19,135 +19,130 @@ use sansio::edge::{Channel, Credentials, Frame};
 use tokio::io::unix::AsyncFd;
 use tokio::time::Sleep;
 
-use super::connect::Connecting;
-use super::waiter::Waiter;
-use super::{ConnectOptions, Link};
+use super::connect::ClientHandshake;
+use super::waiter::ResponseWaiter;
+use super::{ClientConnection, ConnectOptions};
 use crate::error::Error;
-use crate::spin::Spin;
+use crate::spin::SpinWait;
 use crate::syscall;
 use crate::transport::Transport;
 
-const RETRY_FIRST: Duration = Duration::from_millis(1);
-const RETRY_LAST: Duration = Duration::from_millis(32);
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(1);
+const MAX_RETRY_DELAY: Duration = Duration::from_millis(32);
 
-/// What happens at a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClientEvent {
     /// A response or an event.
     Frame(Frame),
-    /// So many requests wait for room that sending more may fail.
+    /// The request queue is half full, so further requests may fail.
     Blocked,
-    /// Half of them have gone.
+    /// The request queue has drained to a quarter after `Blocked`.
     Writable,
-    /// The connection is over; nothing else comes any more.
+    /// The connection has closed. No other event follows.
     Closed {
-        /// Why, for the log.
+        /// The reason, for the log.
         why: String,
     },
 }
 
-/// A connection to a service. Lives on a tokio runtime with IO and time.
+/// A connection to a service. It needs a tokio runtime with I/O and time enabled.
 ///
-/// Over SHM a response that belongs to no request is noticed only together with
-/// the next answer or event.
+/// Over SHM, an unsolicited response is noticed only when the next response or event arrives.
 pub struct AsyncClient {
     stream: AsyncFd<OwnedFd>,
-    source: Source,
-    link: Link,
-    queue: Queue,
+    readiness: Readiness,
+    connection: ClientConnection,
+    queue: RequestQueue,
     ready: VecDeque<ClientEvent>,
-    /// Requests sent, less the responses that came.
-    awaiting: u64,
-    hung_up: bool,
-    spin: Spin,
-    retry_after: Duration,
+    /// The number of requests sent, less the number of responses received.
+    pending_responses: u64,
+    is_closed: bool,
+    spin: SpinWait,
+    retry_delay: Duration,
     retry_at: Option<Instant>,
     sleep: Pin<Box<Sleep>>,
     body: Vec<u8>,
 }
 
-/// Where responses, and for SOCKET events, announce themselves.
-enum Source {
-    Shm { waiter: Waiter, notice: AsyncFd<OwnedFd> },
+/// The descriptors that become readable when a response arrives, or over SOCKET an event.
+enum Readiness {
+    Shm { waiter: ResponseWaiter, wakeup: AsyncFd<OwnedFd> },
     Socket { request: AsyncFd<OwnedFd>, event: AsyncFd<OwnedFd> },
 }
 
-/// Requests that wait for room.
-struct Queue {
+/// Requests that could not be sent yet, because of flow control or a full channel.
+struct RequestQueue {
     messages: VecDeque<(i32, Vec<u8>)>,
     bytes: usize,
     blocked: bool,
-    bytes_max: usize,
-    messages_max: usize,
+    max_bytes: usize,
+    max_messages: usize,
 }
 
 impl AsyncClient {
-    /// Connects to a service. Errors as those of
+    /// Connects to a service. The errors are those of
     /// [`BlockingClient::connect_with`](crate::BlockingClient::connect_with).
     pub async fn connect(service: &str, options: &ConnectOptions) -> Result<Self, Error> {
-        let mut connecting = Connecting::start(service, options)?;
-        let stream = syscall::readable(connecting.stream.try_clone()?)?;
-        let answered = async {
+        let mut handshake = ClientHandshake::start(service, options)?;
+        let stream = syscall::readable(handshake.stream.try_clone()?)?;
+        let response = async {
             loop {
                 let mut guard = stream.readable().await?;
-                if connecting.advance()? {
+                if handshake.advance()? {
                     return Ok::<_, Error>(());
                 }
                 guard.clear_ready();
             }
         };
-        tokio::time::timeout(options.timeout, answered).await.map_err(|_| Error::TimedOut)??;
-        let link = connecting.finish(options)?;
-        let source = Source::new(&link)?;
+        tokio::time::timeout(options.timeout, response).await.map_err(|_| Error::TimedOut)??;
+        let connection = handshake.finish(options)?;
+        let readiness = Readiness::new(&connection)?;
         Ok(Self {
             stream,
-            source,
-            link,
-            queue: Queue::new(options),
+            readiness,
+            connection,
+            queue: RequestQueue::new(options),
             ready: VecDeque::new(),
-            awaiting: 0,
-            hung_up: false,
-            spin: Spin::new(options.spin),
-            retry_after: RETRY_FIRST,
+            pending_responses: 0,
+            is_closed: false,
+            spin: SpinWait::new(options.spin),
+            retry_delay: MIN_RETRY_DELAY,
             retry_at: None,
             sleep: Box::pin(tokio::time::sleep(Duration::ZERO)),
             body: Vec::new(),
         })
     }
 
-    /// Sends a request, or queues it while flow control holds it back or there is
-    /// no room.
+    /// Sends a request, or queues it if flow control is on or the channel is full.
     ///
     /// # Errors
-    /// [`Error::Again`] if the queue is full, too; [`Error::TooLong`];
-    /// [`Error::Disconnected`].
+    /// [`Error::Again`] if the queue is full too, [`Error::TooLong`] or [`Error::Disconnected`].
     pub fn send_request(&mut self, id: i32, body: &[u8]) -> Result<(), Error> {
-        if self.hung_up {
-            return Err(self.link.hung_up());
+        if self.is_closed {
+            return Err(self.connection.on_hangup());
         }
         if self.queue.messages.is_empty() {
-            match self.link.try_send(id, body) {
+            match self.connection.try_send(id, body) {
                 Err(Error::Again) => {}
                 result => {
-                    self.awaiting += u64::from(result.is_ok());
+                    self.pending_responses += u64::from(result.is_ok());
                     return result;
                 }
             }
         }
-        self.link.check(body.len())?;
+        self.connection.check_sendable(body.len())?;
         if self.queue.push(id, body)? {
             self.ready.push_back(ClientEvent::Blocked);
         }
         Ok(())
     }
 
-    /// What happens next. Dropping the future loses nothing. After `Closed` it is
-    /// `Closed` again.
+    /// Waits for the next event. This is cancel-safe. After `Closed`, it keeps returning `Closed`.
     pub async fn next_event(&mut self) -> ClientEvent {
         std::future::poll_fn(|cx| self.poll_event(cx)).await
     }
 
-    /// What happens next, or the promise to wake the task when something does.
+    /// The polling form of [`AsyncClient::next_event`].
     pub fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<ClientEvent> {
         match self.ready.pop_front() {
             Some(event) => Poll::Ready(event),
@@ -155,8 +150,8 @@ impl AsyncClient {
         }
     }
 
-    /// Sends a request and waits for the next response; events that come before
-    /// it are kept for [`AsyncClient::next_event`].
+    /// Sends a request and waits for the next response. Events that arrive first are kept for
+    /// [`AsyncClient::next_event`].
     pub async fn request(&mut self, id: i32, body: &[u8]) -> Result<Frame, Error> {
         self.send_request(id, body)?;
         loop {
@@ -170,84 +165,88 @@ impl AsyncClient {
         }
     }
 
-    /// Up to which flow control level requests are held back: 1 at first.
+    /// Sets the highest flow control level at which requests are held back, like libqb's
+    /// `qb_ipcc_fc_enable_max_set`. The default is 1.
     pub fn set_flow_control_max(&mut self, level: u8) {
-        self.link.flow_control_max = i32::from(level.min(2));
+        self.connection.flow_control_max = i32::from(level.min(2));
     }
 
-    /// Who serves us, as the kernel said when the server answered.
+    /// The credentials of the process that sent the connection response.
     pub fn server(&self) -> Credentials {
-        self.link.server
+        self.connection.server
     }
 
-    /// Who called `listen` on the service's socket.
+    /// The credentials of the process that called `listen` on the service's socket.
     pub fn listener(&self) -> Credentials {
-        self.link.listener
+        self.connection.listener
     }
 
-    /// The longest message that the connection carries, in bytes with header.
+    /// The maximum length of a message in bytes, including its header.
     pub fn max_msg_size(&self) -> u32 {
-        self.link.max_msg_size
+        self.connection.max_msg_size
     }
 
-    /// How messages travel; the server chose.
+    /// The transport that the server chose.
     pub fn transport(&self) -> Transport {
-        self.link.channels.transport()
+        self.connection.channels.transport()
     }
 
     fn poll_new(&mut self, cx: &mut Context<'_>) -> Poll<ClientEvent> {
-        let mut may_spin = self.awaiting > 0;
+        let mut may_spin = self.pending_responses > 0;
         loop {
-            if let Some(event) = self.flush_queue().or_else(|| self.take()) {
+            if let Some(event) = self.flush_queue().or_else(|| self.try_receive()) {
                 return Poll::Ready(event);
             }
-            let channels = &self.link.channels;
+            let channels = &self.connection.channels;
             if std::mem::take(&mut may_spin)
-                && self.spin.until(self.link.last_len, || channels.ready(Channel::Response))
+                && self
+                    .spin
+                    .until(self.connection.last_request_len, || channels.ready(Channel::Response))
             {
                 continue;
             }
-            if self.hung_up {
-                let why = self.link.over.clone().unwrap_or_default();
+            if self.is_closed {
+                let why = self.connection.close_reason.clone().unwrap_or_default();
                 return Poll::Ready(ClientEvent::Closed { why });
             }
-            let changed = self.poll_stream(cx) | self.poll_source(cx) | self.poll_retry(cx);
+            let changed = self.poll_stream(cx) | self.poll_readiness(cx) | self.poll_retry(cx);
             if !changed {
                 return Poll::Pending;
             }
         }
     }
 
-    /// The next message that is there already.
-    fn take(&mut self) -> Option<ClientEvent> {
+    /// Returns a message that has already arrived, if there is one.
+    fn try_receive(&mut self) -> Option<ClientEvent> {
         for channel in [Channel::Response, Channel::Event] {
-            match self.link.try_receive(channel, &mut self.body) {
+            match self.connection.try_receive(channel, &mut self.body) {
                 Ok(None) => {}
                 Ok(Some(header)) => {
                     if channel == Channel::Response {
-                        self.awaiting = self.awaiting.saturating_sub(1);
+                        self.pending_responses = self.pending_responses.saturating_sub(1);
                     }
                     let body = std::mem::take(&mut self.body);
                     let (id, error) = (header.id, header.error);
                     return Some(ClientEvent::Frame(Frame { channel, id, error, body }));
                 }
-                Err(_) => self.hung_up = true,
+                Err(_) => self.is_closed = true,
             }
         }
         None
     }
 
-    /// Reads doorbells, which say only that it is worth looking, and the end.
+    /// Drains the notifications, which only serve to wake the task, and detects a hangup. Returns
+    /// whether either occurred.
     fn poll_stream(&mut self, cx: &mut Context<'_>) -> bool {
         let mut changed = false;
         while let Poll::Ready(Ok(mut guard)) = self.stream.poll_read_ready(cx) {
-            match guard.try_io(|_| (&self.link.stream).read(&mut [0; 512])) {
+            match guard.try_io(|_| (&self.connection.stream).read(&mut [0; 512])) {
                 Err(_) => {}
                 Ok(Ok(n)) if n > 0 => changed = true,
                 Ok(Err(e)) if e.kind() == io::ErrorKind::Interrupted => {}
                 Ok(_) => {
-                    let _ = self.link.hung_up();
-                    self.hung_up = true;
+                    let _ = self.connection.on_hangup();
+                    self.is_closed = true;
                     return true;
                 }
             }
@@ -255,19 +254,19 @@ impl AsyncClient {
         changed
     }
 
-    fn poll_source(&mut self, cx: &mut Context<'_>) -> bool {
-        match &self.source {
-            Source::Shm { waiter, notice } => {
-                if self.awaiting > 0 {
+    fn poll_readiness(&mut self, cx: &mut Context<'_>) -> bool {
+        match &self.readiness {
+            Readiness::Shm { waiter, wakeup } => {
+                if self.pending_responses > 0 {
                     waiter.watch();
                 }
-                let Poll::Ready(Ok(mut guard)) = notice.poll_read_ready(cx) else { return false };
+                let Poll::Ready(Ok(mut guard)) = wakeup.poll_read_ready(cx) else { return false };
                 waiter.clear();
                 guard.clear_ready();
                 true
             }
-            // Cleared first and looked at after, so that nothing is overlooked.
-            Source::Socket { request, event } => {
+            // The caller tries to receive after readiness is cleared, so no datagram is missed.
+            Readiness::Socket { request, event } => {
                 let mut changed = false;
                 for socket in [request, event] {
                     if let Poll::Ready(Ok(mut guard)) = socket.poll_read_ready(cx) {
@@ -280,21 +279,21 @@ impl AsyncClient {
         }
     }
 
-    /// Sends requests that waited, as far as there is room.
+    /// Sends queued requests until the channel is full.
     fn flush_queue(&mut self) -> Option<ClientEvent> {
         while let Some((id, body)) = self.queue.messages.front() {
-            match self.link.try_send(*id, body) {
-                Ok(()) => self.awaiting += 1,
+            match self.connection.try_send(*id, body) {
+                Ok(()) => self.pending_responses += 1,
                 Err(Error::Again) => break,
                 Err(Error::TooLong { len, max }) => {
                     tracing::warn!(len, max, "Dropping a queued IPC request that is too long");
                 }
                 Err(_) => {
-                    self.hung_up = true;
+                    self.is_closed = true;
                     break;
                 }
             }
-            self.retry_after = RETRY_FIRST;
+            self.retry_delay = MIN_RETRY_DELAY;
             if self.queue.pop() {
                 return Some(ClientEvent::Writable);
             }
@@ -302,67 +301,69 @@ impl AsyncClient {
         None
     }
 
-    /// Waits until it is time to try the queue again.
+    /// Returns whether it is time to retry the queued requests. The delay doubles each time.
     fn poll_retry(&mut self, cx: &mut Context<'_>) -> bool {
         if self.queue.messages.is_empty() {
             self.retry_at = None;
-            self.retry_after = RETRY_FIRST;
+            self.retry_delay = MIN_RETRY_DELAY;
             return false;
         }
-        let at = *self.retry_at.get_or_insert_with(|| Instant::now() + self.retry_after);
+        let at = *self.retry_at.get_or_insert_with(|| Instant::now() + self.retry_delay);
         self.sleep.as_mut().reset(at.into());
         if self.sleep.as_mut().poll(cx).is_pending() {
             return false;
         }
         self.retry_at = None;
-        self.retry_after = (self.retry_after * 2).min(RETRY_LAST);
+        self.retry_delay = (self.retry_delay * 2).min(MAX_RETRY_DELAY);
         true
     }
 }
 
-impl Source {
-    fn new(link: &Link) -> Result<Self, Error> {
-        if let Some(socket) = link.channels.as_socket() {
+impl Readiness {
+    fn new(connection: &ClientConnection) -> Result<Self, Error> {
+        if let Some(socket) = connection.channels.as_socket() {
             let request = syscall::readable(socket.request.try_clone()?)?;
             let event = syscall::readable(socket.event.try_clone()?)?;
             return Ok(Self::Socket { request, event });
         }
-        let ring = link.channels.as_shm().map(crate::transport::ShmClient::response_ring);
-        let waiter = Waiter::start(ring.ok_or(Error::Again)?)?;
-        let notice = syscall::readable(waiter.descriptor()?)?;
-        Ok(Self::Shm { waiter, notice })
+        let ring = connection.channels.as_shm().map(crate::transport::ShmClient::response_ring);
+        let waiter = ResponseWaiter::start(ring.ok_or(Error::Again)?)?;
+        let wakeup = syscall::readable(waiter.descriptor()?)?;
+        Ok(Self::Shm { waiter, wakeup })
     }
 }
 
-impl Queue {
+impl RequestQueue {
     fn new(options: &ConnectOptions) -> Self {
         Self {
             messages: VecDeque::new(),
             bytes: 0,
             blocked: false,
-            bytes_max: options.queue_bytes,
-            messages_max: options.queue_messages,
+            max_bytes: options.queue_bytes,
+            max_messages: options.queue_messages,
         }
     }
 
-    /// Adds a request. `Ok(true)` if the queue has become half full by it.
+    /// Adds a request. Returns whether the queue has just become half full.
     fn push(&mut self, id: i32, body: &[u8]) -> Result<bool, Error> {
         let bytes = self.bytes + body.len();
-        if bytes > self.bytes_max || self.messages.len() >= self.messages_max {
+        if bytes > self.max_bytes || self.messages.len() >= self.max_messages {
             return Err(Error::Again);
         }
         self.bytes = bytes;
         self.messages.push_back((id, body.to_vec()));
-        let full = bytes >= self.bytes_max / 2 || self.messages.len() >= self.messages_max / 2;
-        let newly = full && !self.blocked;
-        self.blocked |= full;
-        Ok(newly)
+        let is_half_full =
+            bytes >= self.max_bytes / 2 || self.messages.len() >= self.max_messages / 2;
+        let is_newly_blocked = is_half_full && !self.blocked;
+        self.blocked |= is_half_full;
+        Ok(is_newly_blocked)
     }
 
-    /// Removes the first request. `true` if the queue was blocked and has room.
+    /// Removes the first request. Returns whether the queue has just stopped being blocked.
     fn pop(&mut self) -> bool {
         self.bytes -= self.messages.pop_front().map_or(0, |(_, body)| body.len());
-        let room = self.bytes <= self.bytes_max / 4 && self.messages.len() <= self.messages_max / 4;
-        room && std::mem::take(&mut self.blocked)
+        let has_room =
+            self.bytes <= self.max_bytes / 4 && self.messages.len() <= self.max_messages / 4;
+        has_room && std::mem::take(&mut self.blocked)
     }
 }

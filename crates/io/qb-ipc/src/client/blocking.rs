@@ -1,4 +1,4 @@
-//! The client for tools: each call waits.
+//! The blocking client, for command-line tools.
 
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
@@ -7,18 +7,18 @@ use nix::poll::PollFlags;
 use sansio::edge::{Channel, Credentials, Frame};
 
 use super::connect::connect;
-use super::{ConnectOptions, Link, Wait, wait_for};
+use super::{ClientConnection, ConnectOptions, PollFor, wait_for};
 use crate::error::Error;
 use crate::message::ResponseHeader;
-use crate::spin::Spin;
+use crate::spin::SpinWait;
 use crate::transport::Transport;
 
-/// A wait for a response is cut in slices of this length, between which the
-/// server is looked after: a semaphore does not say that its owner died.
-const SLICE: Duration = Duration::from_millis(100);
+/// How often a client that waits for a response checks that the server is alive. A semaphore does
+/// not wake its waiters when the server dies.
+const LIVENESS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A connection to a service. Requests are answered in their order; events come
-/// on their own.
+/// A connection to a service. Responses arrive in the order of the requests, and events arrive
+/// independently of them.
 ///
 /// ```no_run
 /// use std::time::Duration;
@@ -29,12 +29,12 @@ const SLICE: Duration = Duration::from_millis(100);
 /// # Ok::<(), qb_ipc::Error>(())
 /// ```
 pub struct BlockingClient {
-    link: Link,
-    spin: Spin,
+    connection: ClientConnection,
+    spin: SpinWait,
 }
 
 impl BlockingClient {
-    /// Connects to a service that user or group 0 runs.
+    /// Connects to a service whose server runs as user or group 0.
     pub fn connect(service: &str, max_msg_size: u32) -> Result<Self, Error> {
         Self::connect_with(service, &ConnectOptions::new(max_msg_size))
     }
@@ -42,29 +42,29 @@ impl BlockingClient {
     /// Connects to a service.
     ///
     /// # Errors
-    /// [`Error::Disconnected`] if nobody serves the name, [`Error::Refused`] if
-    /// the server does not want us, [`Error::NotAuthentic`] if we do not want it.
+    /// [`Error::Disconnected`] if no server is listening, [`Error::Refused`] if the server refuses
+    /// this client, and [`Error::NotAuthentic`] if the server's credentials are not trusted.
     pub fn connect_with(service: &str, options: &ConnectOptions) -> Result<Self, Error> {
-        Ok(Self { link: connect(service, options)?, spin: Spin::new(options.spin) })
+        Ok(Self { connection: connect(service, options)?, spin: SpinWait::new(options.spin) })
     }
 
-    /// Sends a request without waiting for its answer.
+    /// Sends a request without waiting for its response.
     ///
     /// # Errors
-    /// [`Error::Again`] while flow control holds requests back or the channel is
-    /// full, [`Error::TooLong`] if it will never fit.
+    /// [`Error::Again`] while flow control is on or the channel is full, and [`Error::TooLong`] if
+    /// the request can never fit.
     pub fn send_request(&mut self, id: i32, body: &[u8]) -> Result<(), Error> {
-        self.link.try_send(id, body)
+        self.connection.try_send(id, body)
     }
 
-    /// The next response; `None` waits for ever.
+    /// Waits for the next response. A `timeout` of `None` waits indefinitely.
     pub fn recv_response(&mut self, timeout: Option<Duration>) -> Result<Frame, Error> {
         let mut body = Vec::new();
         let header = self.recv_response_into(&mut body, timeout)?;
         Ok(Frame { channel: Channel::Response, id: header.id, error: header.error, body })
     }
 
-    /// The next response, its body in a buffer that is reused.
+    /// Like [`Self::recv_response`], but reuses `body` as the buffer.
     pub fn recv_response_into(
         &mut self,
         body: &mut Vec<u8>,
@@ -72,38 +72,40 @@ impl BlockingClient {
     ) -> Result<ResponseHeader, Error> {
         let deadline = timeout.map(|t| Instant::now() + t);
         loop {
-            let channels = &self.link.channels;
-            self.spin.until(self.link.last_len, || channels.ready(Channel::Response));
-            if let Some(header) = self.link.try_receive(Channel::Response, body)? {
+            let channels = &self.connection.channels;
+            self.spin.until(self.connection.last_request_len, || channels.ready(Channel::Response));
+            if let Some(header) = self.connection.try_receive(Channel::Response, body)? {
                 return Ok(header);
             }
-            let left = left(deadline);
-            if left.is_some_and(|l| l.is_zero()) {
+            let remaining = time_until(deadline);
+            if remaining.is_some_and(|l| l.is_zero()) {
                 return Err(Error::TimedOut);
             }
-            self.wait_for_response(left.map_or(SLICE, |l| l.min(SLICE)))?;
+            self.wait_for_response(
+                remaining.map_or(LIVENESS_INTERVAL, |l| l.min(LIVENESS_INTERVAL)),
+            )?;
         }
     }
 
-    /// The next event; `None` waits for ever.
+    /// Waits for the next event. A `timeout` of `None` waits indefinitely.
     pub fn recv_event(&mut self, timeout: Option<Duration>) -> Result<Frame, Error> {
         let deadline = timeout.map(|t| Instant::now() + t);
         let mut body = Vec::new();
         loop {
-            if let Some(header) = self.link.try_receive(Channel::Event, &mut body)? {
-                self.take_bell()?;
+            if let Some(header) = self.connection.try_receive(Channel::Event, &mut body)? {
+                self.consume_notification()?;
                 let (id, error) = (header.id, header.error);
                 return Ok(Frame { channel: Channel::Event, id, error, body });
             }
-            let left = left(deadline);
-            if left.is_some_and(|l| l.is_zero()) {
+            let remaining = time_until(deadline);
+            if remaining.is_some_and(|l| l.is_zero()) {
                 return Err(Error::TimedOut);
             }
-            self.wait_for_event(left)?;
+            self.wait_for_event(remaining)?;
         }
     }
 
-    /// Sends a request and waits for the next response; `None` waits for ever.
+    /// Sends a request and waits for the next response. A `timeout` of `None` waits indefinitely.
     pub fn request(
         &mut self,
         id: i32,
@@ -114,99 +116,104 @@ impl BlockingClient {
         self.recv_response(timeout)
     }
 
-    /// Up to which flow control level requests are held back: 1 at first; a
-    /// client that raises it to 2 waits longer and is queued for less.
+    /// Sets the highest flow control level at which requests fail with [`Error::Again`], like
+    /// libqb's `qb_ipcc_fc_enable_max_set`. The default is 1. With 2, the client backs off in more
+    /// cases, and the server has to queue less for it.
     pub fn set_flow_control_max(&mut self, level: u8) {
-        self.link.flow_control_max = i32::from(level.min(2));
+        self.connection.flow_control_max = i32::from(level.min(2));
     }
 
-    /// The descriptor that becomes readable when an event or the end comes.
+    /// The descriptor that becomes readable when an event arrives or the server disconnects.
     pub fn fd(&self) -> BorrowedFd<'_> {
-        match self.link.channels.as_socket() {
+        match self.connection.channels.as_socket() {
             Some(socket) => socket.event.as_fd(),
-            None => self.link.stream.as_fd(),
+            None => self.connection.stream.as_fd(),
         }
     }
 
-    /// Who serves us, as the kernel said when the server answered.
+    /// The credentials of the process that sent the connection response.
     pub fn server(&self) -> Credentials {
-        self.link.server
+        self.connection.server
     }
 
-    /// Who called `listen` on the service's socket.
+    /// The credentials of the process that called `listen` on the service's socket.
     pub fn listener(&self) -> Credentials {
-        self.link.listener
+        self.connection.listener
     }
 
-    /// The longest message that the connection carries, in bytes with header.
+    /// The maximum length of a message in bytes, including its header.
     pub fn max_msg_size(&self) -> u32 {
-        self.link.max_msg_size
+        self.connection.max_msg_size
     }
 
-    /// How messages travel; the server chose.
+    /// The transport that the server chose.
     pub fn transport(&self) -> Transport {
-        self.link.channels.transport()
+        self.connection.channels.transport()
     }
 
-    /// Whether the connection has not been seen to end.
+    /// Whether no call has detected a disconnect or another fatal error yet.
     pub fn is_connected(&self) -> bool {
-        self.link.over.is_none()
+        self.connection.close_reason.is_none()
     }
 
-    fn wait_for_response(&mut self, slice: Duration) -> Result<(), Error> {
-        if let Some(shm) = self.link.channels.as_shm() {
-            shm.response_ring().semaphore().wait(slice);
+    fn wait_for_response(&mut self, timeout: Duration) -> Result<(), Error> {
+        if let Some(shm) = self.connection.channels.as_shm() {
+            shm.response_ring().semaphore().wait(timeout);
             return self.check_alive(Channel::Response);
         }
-        let Some(socket) = self.link.channels.as_socket() else { return Ok(()) };
-        let stream = &self.link.stream;
-        wait_for(&[(&socket.request, Wait::Read), (stream, Wait::HangUp)], Some(slice))?;
+        let Some(socket) = self.connection.channels.as_socket() else { return Ok(()) };
+        let stream = &self.connection.stream;
+        wait_for(&[(&socket.request, PollFor::Read), (stream, PollFor::HangUp)], Some(timeout))?;
         self.check_alive(Channel::Response)
     }
 
-    fn wait_for_event(&mut self, left: Option<Duration>) -> Result<(), Error> {
-        let stream = &self.link.stream;
-        match self.link.channels.as_socket() {
-            Some(socket) => wait_for(&[(&socket.event, Wait::Read), (stream, Wait::HangUp)], left)?,
-            None => wait_for(&[(stream, Wait::Read)], left)?,
+    fn wait_for_event(&mut self, remaining: Option<Duration>) -> Result<(), Error> {
+        let stream = &self.connection.stream;
+        match self.connection.channels.as_socket() {
+            Some(socket) => {
+                wait_for(&[(&socket.event, PollFor::Read), (stream, PollFor::HangUp)], remaining)?
+            }
+            None => wait_for(&[(stream, PollFor::Read)], remaining)?,
         };
         self.check_alive(Channel::Event)
     }
 
     /// Fails if the server hung up and nothing is left to read on `channel`.
     fn check_alive(&mut self, channel: Channel) -> Result<(), Error> {
-        if self.link.channels.ready(channel) {
+        if self.connection.channels.ready(channel) {
             return Ok(());
         }
-        let found = wait_for(&[(&self.link.stream, Wait::HangUp)], Some(Duration::ZERO))?;
-        let over = PollFlags::POLLHUP | PollFlags::POLLERR;
-        // Looked at again: what was sent just before the end still counts.
-        if found.iter().any(|(_, flags)| flags.intersects(over))
-            && !self.link.channels.ready(channel)
+        let found = wait_for(&[(&self.connection.stream, PollFor::HangUp)], Some(Duration::ZERO))?;
+        let hangup = PollFlags::POLLHUP | PollFlags::POLLERR;
+        // Check the channel again, because the server may have sent a message just before it hung
+        // up.
+        if found.iter().any(|(_, flags)| flags.intersects(hangup))
+            && !self.connection.channels.ready(channel)
         {
-            return Err(self.link.hung_up());
+            return Err(self.connection.on_hangup());
         }
         Ok(())
     }
 
-    /// An event's doorbell follows it; the server may be about to send it.
-    fn take_bell(&mut self) -> Result<(), Error> {
-        if self.link.channels.as_shm().is_none() {
+    /// Consumes the notification of an event that has been read. The server sends it after the
+    /// event, so it may not have arrived yet.
+    fn consume_notification(&mut self) -> Result<(), Error> {
+        if self.connection.channels.as_shm().is_none() {
             return Ok(());
         }
         loop {
-            match self.link.take_bell() {
+            match self.connection.consume_notification() {
                 Ok(true) => return Ok(()),
                 Ok(false) => {
-                    wait_for(&[(&self.link.stream, Wait::Read)], Some(SLICE))?;
+                    wait_for(&[(&self.connection.stream, PollFor::Read)], Some(LIVENESS_INTERVAL))?;
                 }
-                // The event was there all the same; the next call says so.
+                // The event is still returned. The next call reports the disconnect.
                 Err(_) => return Ok(()),
             }
         }
     }
 }
 
-fn left(deadline: Option<Instant>) -> Option<Duration> {
+fn time_until(deadline: Option<Instant>) -> Option<Duration> {
     deadline.map(|at| at.saturating_duration_since(Instant::now()))
 }

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use sansio::edge::Credentials;
 
-use super::{ConnectOptions, Link, Wait, left_behind, wait_for};
+use super::{ClientConnection, ConnectOptions, PollFor, server_files, wait_for};
 use crate::error::Error;
 use crate::message::{
     CONNECTION_RESPONSE_SIZE, ConnectionRequest, decode_connection_response,
@@ -15,61 +15,61 @@ use crate::message::{
 use crate::syscall;
 use crate::transport::ClientChannels;
 
-/// A stream socket on which the request was sent and the answer is awaited.
-pub(super) struct Connecting {
+/// A stream socket on which the connection request has been sent and the response is awaited.
+pub(super) struct ClientHandshake {
     pub(super) stream: UnixStream,
-    answer: Vec<u8>,
+    response_bytes: Vec<u8>,
     len: usize,
     sender: Option<Credentials>,
     listener: Credentials,
 }
 
-/// Connects, and waits for the answer in the call.
-pub(super) fn connect(service: &str, options: &ConnectOptions) -> Result<Link, Error> {
-    let mut connecting = Connecting::start(service, options)?;
+/// Performs the whole handshake, blocking until the response arrives.
+pub(super) fn connect(service: &str, options: &ConnectOptions) -> Result<ClientConnection, Error> {
+    let mut handshake = ClientHandshake::start(service, options)?;
     let deadline = Instant::now() + options.timeout;
-    while !connecting.advance()? {
+    while !handshake.advance()? {
         let left = deadline.saturating_duration_since(Instant::now());
         if left.is_zero() {
             return Err(Error::TimedOut);
         }
-        wait_for(&[(&connecting.stream, Wait::Read)], Some(left))?;
+        wait_for(&[(&handshake.stream, PollFor::Read)], Some(left))?;
     }
-    connecting.finish(options)
+    handshake.finish(options)
 }
 
-impl Connecting {
-    /// Connects to the service and says what is wanted. Who listens is checked
-    /// before the first byte is sent.
+impl ClientHandshake {
+    /// Connects to the service and sends the connection request. The listener's credentials are
+    /// verified before anything is sent.
     pub(super) fn start(service: &str, options: &ConnectOptions) -> Result<Self, Error> {
         let address = options.naming.service(service)?;
         let stream = UnixStream::connect_addr(&address)?;
         stream.set_nonblocking(true)?;
         let listener = syscall::peer_credentials(&stream)?;
-        verify(options, listener, "listening socket belongs to")?;
+        verify_server(options, listener, "listening socket belongs to")?;
         syscall::set_pass_credentials(&stream, true)?;
-        let least = u32::try_from(CONNECTION_RESPONSE_SIZE).unwrap_or(u32::MAX);
-        let request = ConnectionRequest { max_msg_size: options.max_msg_size.max(least) };
+        let min_size = u32::try_from(CONNECTION_RESPONSE_SIZE).unwrap_or(u32::MAX);
+        let request = ConnectionRequest { max_msg_size: options.max_msg_size.max(min_size) };
         let bytes = encode_connection_request(request);
         if syscall::send(&stream, &[&bytes])? != bytes.len() {
             return Err(Error::Io(io::ErrorKind::WriteZero.into()));
         }
-        let answer = vec![0; CONNECTION_RESPONSE_SIZE];
-        Ok(Self { stream, answer, len: 0, sender: None, listener })
+        let response_bytes = vec![0; CONNECTION_RESPONSE_SIZE];
+        Ok(Self { stream, response_bytes, len: 0, sender: None, listener })
     }
 
-    /// Reads what has come; `true` once it is all.
+    /// Reads the available bytes. Returns whether the response is complete.
     pub(super) fn advance(&mut self) -> Result<bool, Error> {
-        while self.len < self.answer.len() {
-            match syscall::receive(&self.stream, &mut self.answer[self.len..]) {
-                Ok(got) if got.len == 0 => {
+        while self.len < self.response_bytes.len() {
+            match syscall::receive(&self.stream, &mut self.response_bytes[self.len..]) {
+                Ok(received) if received.len == 0 => {
                     return Err(Error::Disconnected(
                         "the server closed the connection during the handshake".into(),
                     ));
                 }
-                Ok(got) => {
-                    self.len += got.len;
-                    self.sender = self.sender.or(got.sender);
+                Ok(received) => {
+                    self.len += received.len;
+                    self.sender = self.sender.or(received.sender);
                 }
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return Ok(false),
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
@@ -80,41 +80,45 @@ impl Connecting {
         Ok(true)
     }
 
-    /// Checks the answer and its sender, and opens the channels it names.
-    pub(super) fn finish(self, options: &ConnectOptions) -> Result<Link, Error> {
+    /// Validates the response and its sender, and opens the channels that it names.
+    pub(super) fn finish(self, options: &ConnectOptions) -> Result<ClientConnection, Error> {
         let server = self.sender.unwrap_or(self.listener);
-        verify(options, server, "handshake reply came from")?;
+        verify_server(options, server, "handshake reply came from")?;
         syscall::set_pass_credentials(&self.stream, false)?;
-        let response = decode_connection_response(&self.answer)?;
+        let response = decode_connection_response(&self.response_bytes)?;
         if response.error != 0 {
             return Err(Error::Refused(response.error.wrapping_neg()));
         }
-        let least = CONNECTION_RESPONSE_SIZE;
-        if (response.max_msg_size as usize) < least {
+        let min_size = CONNECTION_RESPONSE_SIZE;
+        if (response.max_msg_size as usize) < min_size {
             let text =
                 format!("its message size limit of {} bytes is too small", response.max_msg_size);
             return Err(Error::Malformed(text));
         }
-        let root = &options.shared_folder;
+        let root = &options.shm_root;
         let channels = ClientChannels::open(&response, root, server)?;
-        Ok(Link {
+        Ok(ClientConnection {
             stream: self.stream,
             channels,
             max_msg_size: response.max_msg_size,
             server,
             listener: self.listener,
             flow_control_max: 1,
-            last_len: 0,
-            over: None,
-            left_behind: left_behind(root, &response.request, server.pid),
+            last_request_len: 0,
+            close_reason: None,
+            server_files: server_files(root, &response.request, server.pid),
         })
     }
 }
 
-fn verify(options: &ConnectOptions, who: Credentials, how: &str) -> Result<(), Error> {
-    if options.expect.accepts(who) {
+fn verify_server(
+    options: &ConnectOptions,
+    credentials: Credentials,
+    description: &str,
+) -> Result<(), Error> {
+    if options.expect.accepts(credentials) {
         return Ok(());
     }
-    let Credentials { pid, uid, gid } = who;
-    Err(Error::NotAuthentic(format!("its {how} pid {pid} uid {uid} gid {gid}")))
+    let Credentials { pid, uid, gid } = credentials;
+    Err(Error::NotAuthentic(format!("its {description} pid {pid} uid {uid} gid {gid}")))
 }

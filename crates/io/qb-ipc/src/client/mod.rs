@@ -1,4 +1,4 @@
-//! Clients: one that waits in its calls, for tools, and one for daemons.
+//! The blocking and the asynchronous client, and the connection state that they share.
 
 mod asynchronous;
 mod blocking;
@@ -13,47 +13,45 @@ use std::time::Duration;
 use sansio::edge::{Channel, Credentials};
 
 use crate::access::Expectation;
-use crate::directory::{self, SHM};
+use crate::directory::{self, SHM_ROOT};
 use crate::error::Error;
 use crate::message::{REQUEST_HEADER_SIZE, ResponseHeader};
 use crate::name::Naming;
 use crate::syscall;
-use crate::transport::{ClientChannels, Sent};
+use crate::transport::{ClientChannels, SendOutcome};
 
 pub use asynchronous::{AsyncClient, ClientEvent};
 pub use blocking::BlockingClient;
 
-/// How to connect.
 #[derive(Clone, Debug)]
 pub struct ConnectOptions {
-    /// The longest message to carry, in bytes with header; the server may carry
-    /// longer ones.
+    /// The requested maximum length of a message in bytes, including its header. The server may
+    /// choose a higher one.
     pub max_msg_size: u32,
-    /// How the service's name becomes an address.
     pub naming: Naming,
-    /// Whom to take for the genuine server.
+    #[deprecated = "later:expect=trusted_server"]
     pub expect: Expectation,
-    /// How long the server may take to answer.
+    /// The timeout for the server's connection response.
     pub timeout: Duration,
-    /// Where the server's shared files may lie.
-    pub shared_folder: PathBuf,
-    /// How long to watch memory for an answer before sleeping; zero never to.
+    /// The directory below which the files that the server names must be.
+    pub shm_root: PathBuf,
+    /// How long to busy-wait for a response before sleeping. Zero disables busy-waiting.
     pub spin: Duration,
-    /// Bytes of requests that may wait for room ([`AsyncClient`]).
+    /// The limit on queued request bytes ([`AsyncClient`] only).
     pub queue_bytes: usize,
-    /// Requests that may wait for room ([`AsyncClient`]).
+    /// The limit on queued requests ([`AsyncClient`] only).
     pub queue_messages: usize,
 }
 
 impl ConnectOptions {
-    /// The defaults of this machine, for messages of `max_msg_size` bytes.
+    /// The default options, with the socket naming that this machine uses.
     pub fn new(max_msg_size: u32) -> Self {
         Self {
             max_msg_size,
             naming: Naming::from_system(),
             expect: Expectation::default(),
             timeout: Duration::from_secs(10),
-            shared_folder: SHM.into(),
+            shm_root: SHM_ROOT.into(),
             spin: crate::spin::default_time(),
             queue_bytes: 16 << 20,
             queue_messages: 4096,
@@ -61,44 +59,44 @@ impl ConnectOptions {
     }
 }
 
-/// What both clients are made of.
-struct Link {
+/// An established connection, with the non-blocking operations that both clients use.
+struct ClientConnection {
     stream: UnixStream,
     channels: ClientChannels,
     max_msg_size: u32,
     server: Credentials,
-    /// Who called `listen`, as Pacemaker asks the descriptor.
+    /// The process that called `listen`. Pacemaker checks these credentials of the socket.
     listener: Credentials,
     flow_control_max: i32,
-    /// Length of the last request's body.
-    last_len: usize,
-    /// Once set, why the connection is over.
-    over: Option<String>,
-    left_behind: LeftBehind,
+    /// The length of the last request's body, which scales the time spent busy-waiting.
+    last_request_len: usize,
+    /// Set by the first fatal error, after which no request is sent.
+    close_reason: Option<String>,
+    server_files: ServerFiles,
 }
 
-/// Where a dead server's files would be.
-struct LeftBehind {
+/// The location of the connection's files, for removing them if the server dies.
+struct ServerFiles {
     root: PathBuf,
     name: String,
     server_pid: u32,
 }
 
-impl Link {
-    fn check(&self, len: usize) -> Result<(), Error> {
-        if let Some(why) = &self.over {
+impl ClientConnection {
+    fn check_sendable(&self, len: usize) -> Result<(), Error> {
+        if let Some(why) = &self.close_reason {
             return Err(Error::Disconnected(why.clone()));
         }
         let (len, max) = (len + REQUEST_HEADER_SIZE, self.max_msg_size as usize);
         if len > max { Err(Error::TooLong { len, max }) } else { Ok(()) }
     }
 
-    /// Sends a request, or says why not: held back, too long, or over.
+    /// Sends a request without queueing it.
     fn try_send(&mut self, id: i32, body: &[u8]) -> Result<(), Error> {
-        self.check(body.len())?;
-        self.last_len = body.len();
+        self.check_sendable(body.len())?;
+        self.last_request_len = body.len();
         let result = self.send_unchecked(id, body);
-        self.noted(result)
+        self.record_if_fatal(result)
     }
 
     fn send_unchecked(&mut self, id: i32, body: &[u8]) -> Result<(), Error> {
@@ -107,18 +105,18 @@ impl Link {
             return Err(Error::Again);
         }
         match self.channels.try_send(id, body)? {
-            Sent::Yes => self.ring_bell(),
-            Sent::Full => Err(Error::Again),
-            Sent::TooLong => {
+            SendOutcome::Sent => self.send_notification(),
+            SendOutcome::Full => Err(Error::Again),
+            SendOutcome::TooLong => {
                 let len = body.len() + REQUEST_HEADER_SIZE;
                 Err(Error::TooLong { len, max: self.max_msg_size as usize })
             }
         }
     }
 
-    /// Announces a request; the server takes its bytes in no other order than the
-    /// requests, so a full socket means that it is at work.
-    fn ring_bell(&self) -> Result<(), Error> {
+    /// Notifies an SHM server of a request. This blocks while the stream socket is full, which is
+    /// brief: the server is then busy with earlier requests, whose notifications it reads in order.
+    fn send_notification(&self) -> Result<(), Error> {
         if self.channels.as_shm().is_none() {
             return Ok(());
         }
@@ -128,7 +126,7 @@ impl Link {
                 Err(e) => match e.raw_os_error() {
                     Some(libc::EINTR) => {}
                     Some(libc::EAGAIN | libc::ENOBUFS) => {
-                        wait_for(&[(&self.stream, Wait::Write)], Some(Duration::from_secs(2)))?;
+                        wait_for(&[(&self.stream, PollFor::Write)], Some(Duration::from_secs(2)))?;
                     }
                     _ => return Err(Error::Disconnected(format!("the server is gone: {e}"))),
                 },
@@ -136,100 +134,100 @@ impl Link {
         }
     }
 
-    /// Takes the next message of a channel, if there is one. The doorbell of an
-    /// event is taken with it.
+    /// Receives the next message of a channel, if there is one. The caller consumes an event's
+    /// notification.
     fn try_receive(
         &mut self,
         channel: Channel,
         body: &mut Vec<u8>,
     ) -> Result<Option<ResponseHeader>, Error> {
         let result = self.channels.try_receive(channel, self.max_msg_size, body);
-        self.noted(result)
+        self.record_if_fatal(result)
     }
 
-    /// Remembers an error after which there is nothing more to do.
-    fn noted<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
+    /// Records a fatal error as the reason for which the connection is closed.
+    fn record_if_fatal<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
         if let Err(e) = &result
             && e.is_fatal()
-            && self.over.is_none()
+            && self.close_reason.is_none()
         {
-            self.over = Some(e.to_string());
+            self.close_reason = Some(e.to_string());
         }
         result
     }
 
-    fn hung_up(&mut self) -> Error {
-        let why = self.over.get_or_insert_with(|| "the server closed the connection".into());
+    fn on_hangup(&mut self) -> Error {
+        let why =
+            self.close_reason.get_or_insert_with(|| "the server closed the connection".into());
         Error::Disconnected(why.clone())
     }
 
-    /// Takes one doorbell off the stream. `Ok(false)` if there is none.
-    fn take_bell(&mut self) -> Result<bool, Error> {
+    /// Reads one notification from the stream socket. Returns false if none has arrived.
+    fn consume_notification(&mut self) -> Result<bool, Error> {
         loop {
             return match io::Read::read(&mut (&self.stream), &mut [0]) {
-                Ok(0) => Err(self.hung_up()),
+                Ok(0) => Err(self.on_hangup()),
                 Ok(_) => Ok(true),
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => continue,
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => Ok(false),
-                Err(_) => Err(self.hung_up()),
+                Err(_) => Err(self.on_hangup()),
             };
         }
     }
 }
 
-impl Drop for Link {
+impl Drop for ClientConnection {
     fn drop(&mut self) {
         self.channels.release();
         let _ = self.stream.shutdown(std::net::Shutdown::Both);
-        if self.over.is_some() {
-            self.left_behind.remove_if_dead();
+        if self.close_reason.is_some() {
+            self.server_files.remove_if_dead();
         }
     }
 }
 
-impl LeftBehind {
-    /// The server removes its files; if it died, we are the last who can.
+impl ServerFiles {
+    /// The server normally removes the files. If it has died, the client has to.
     fn remove_if_dead(&self) {
         if self.server_pid > 0 && !syscall::process_exists(self.server_pid) {
-            directory::remove_left_behind(&self.root, &self.name, self.server_pid);
+            directory::remove_dead_server_directory(&self.root, &self.name, self.server_pid);
         }
     }
 }
 
-/// Where the server `server_pid` put the file `name` below `root`.
-fn left_behind(root: &Path, name: &str, server_pid: u32) -> LeftBehind {
-    LeftBehind { root: root.into(), name: name.into(), server_pid }
+/// `name` is the path of one of the connection's files.
+fn server_files(root: &Path, name: &str, server_pid: u32) -> ServerFiles {
+    ServerFiles { root: root.into(), name: name.into(), server_pid }
 }
 
-/// What to wait for on a descriptor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Wait {
+enum PollFor {
     Read,
     Write,
     HangUp,
 }
 
-/// Waits until one of the descriptors is as wanted, or has hung up; says which
-/// are. Empty if the time is over.
+/// Waits until a descriptor is ready or has hung up, and returns the index and flags of each such
+/// descriptor. The result is empty after a timeout or a signal.
 fn wait_for(
-    what: &[(&dyn std::os::fd::AsFd, Wait)],
+    descriptors: &[(&dyn std::os::fd::AsFd, PollFor)],
     timeout: Option<Duration>,
 ) -> io::Result<Vec<(usize, nix::poll::PollFlags)>> {
     use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-    let mut fds: Vec<PollFd<'_>> = what
+    let mut fds: Vec<PollFd<'_>> = descriptors
         .iter()
         .map(|(fd, wait)| {
             let flags = match wait {
-                Wait::Read => PollFlags::POLLIN,
-                Wait::Write => PollFlags::POLLOUT,
-                Wait::HangUp => PollFlags::empty(),
+                PollFor::Read => PollFlags::POLLIN,
+                PollFor::Write => PollFlags::POLLOUT,
+                PollFor::HangUp => PollFlags::empty(),
             };
             PollFd::new(fd.as_fd(), flags)
         })
         .collect();
     let timeout = match timeout {
         None => PollTimeout::NONE,
-        // Rounded up, lest the last millisecond be spent spinning.
+        // Round up, so that the caller does not spin during the last millisecond.
         Some(time) => {
             PollTimeout::try_from(time.as_nanos().div_ceil(1_000_000)).unwrap_or(PollTimeout::MAX)
         }

@@ -1,10 +1,9 @@
-//! A thread that turns the semaphore of a ring into a descriptor.
+//! A thread that makes the semaphore of the response ring buffer pollable.
 //!
-//! Responses over SHM are announced by a semaphore alone, and no descriptor
-//! becomes readable. The thread sleeps until it is asked to watch, then waits for
-//! the semaphore and for a word by which it is called back, and writes to an
-//! eventfd when there is a response. While nobody watches it costs nothing, and
-//! the server no wake-up.
+//! Over SHM, a response is signalled only by a semaphore, and no descriptor becomes readable. The
+//! thread sleeps until it is asked to watch. It then waits for the semaphore or for a change of its
+//! own state, and writes to an eventfd when a response has arrived. While it is idle, it uses no
+//! CPU and the server need not wake it.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -21,12 +20,11 @@ use crate::semaphore::{wait_private, wake_private};
 const IDLE: u32 = 0;
 const WATCHING: u32 = 1;
 const STOPPING: u32 = 2;
-/// Files that were truncated wake nobody; then the wait ends by itself.
-const SLICE: Duration = Duration::from_millis(500);
-const LONG: Duration = Duration::from_secs(3600);
+/// Truncating the files does not wake a waiter, so the thread checks for that at this interval.
+const WATCH_TIMEOUT: Duration = Duration::from_millis(500);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
 
-/// Watches one ring.
-pub(super) struct Waiter {
+pub(super) struct ResponseWaiter {
     shared: Arc<Shared>,
     thread: Option<JoinHandle<()>>,
 }
@@ -37,22 +35,22 @@ struct Shared {
     event: EventFd,
 }
 
-impl Waiter {
+impl ResponseWaiter {
     pub(super) fn start(ring: Ring) -> io::Result<Self> {
         let event = EventFd::from_flags(EfdFlags::EFD_CLOEXEC | EfdFlags::EFD_NONBLOCK)?;
         let shared = Arc::new(Shared { state: AtomicU32::new(IDLE), ring, event });
-        let theirs = Arc::clone(&shared);
+        let thread_shared = Arc::clone(&shared);
         let thread = std::thread::Builder::new().name("qb-ipc-waiter".into()).stack_size(64 << 10);
-        let thread = thread.spawn(move || theirs.run())?;
+        let thread = thread.spawn(move || thread_shared.run())?;
         Ok(Self { shared, thread: Some(thread) })
     }
 
-    /// A descriptor that becomes readable after [`Waiter::watch`].
+    /// A descriptor that becomes readable after [`ResponseWaiter::watch`].
     pub(super) fn descriptor(&self) -> io::Result<OwnedFd> {
         self.shared.event.as_fd().try_clone_to_owned()
     }
 
-    /// Asks for one notice when a response is there.
+    /// Requests one wake-up through the descriptor when a response is available.
     pub(super) fn watch(&self) {
         let state = &self.shared.state;
         if state.compare_exchange(IDLE, WATCHING, Ordering::AcqRel, Ordering::Acquire).is_ok() {
@@ -60,13 +58,13 @@ impl Waiter {
         }
     }
 
-    /// Takes notices away, so that the descriptor waits for the next one.
+    /// Resets the eventfd, so that it becomes readable again at the next wake-up.
     pub(super) fn clear(&self) {
         let _ = self.shared.event.read();
     }
 }
 
-impl Drop for Waiter {
+impl Drop for ResponseWaiter {
     fn drop(&mut self) {
         self.shared.state.store(STOPPING, Ordering::Release);
         wake_private(&self.shared.state);
@@ -80,7 +78,7 @@ impl Shared {
     fn run(&self) {
         loop {
             match self.state.load(Ordering::Acquire) {
-                IDLE => wait_private(&self.state, IDLE, LONG),
+                IDLE => wait_private(&self.state, IDLE, IDLE_TIMEOUT),
                 WATCHING => self.watch(),
                 _ => return,
             }
@@ -89,8 +87,8 @@ impl Shared {
 
     fn watch(&self) {
         let semaphore = self.ring.semaphore();
-        if semaphore.value() == 0 && !self.ring.torn() {
-            return semaphore.wait_or(&self.state, WATCHING, SLICE);
+        if semaphore.value() == 0 && !self.ring.is_truncated() {
+            return semaphore.wait_or(&self.state, WATCHING, WATCH_TIMEOUT);
         }
         let idle = (WATCHING, IDLE);
         if self.state.compare_exchange(idle.0, idle.1, Ordering::AcqRel, Ordering::Acquire).is_ok()
@@ -100,7 +98,7 @@ impl Shared {
     }
 }
 
-impl AsFd for Waiter {
+impl AsFd for ResponseWaiter {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.shared.event.as_fd()
     }

@@ -1,4 +1,4 @@
-//! New clients: accepting, the limits, the rule.
+//! Accepts new clients, and applies the access rule and the connection limits to them.
 
 use std::io;
 use std::os::fd::{AsRawFd, RawFd};
@@ -8,66 +8,69 @@ use std::time::{Duration, Instant};
 use nix::sys::resource::{Resource, getrlimit};
 
 use super::connection::{Connection, shared_bytes};
-use super::handshake::{Asked, Handshake, Step};
-use super::poll::Token;
+use super::handshake::{Handshake, ReceivedRequest, Step};
+use super::poll::EpollToken;
 use super::{Event, Server};
 use crate::access::{Peer, Refusal};
 use crate::transport::Transport;
 
-/// Clients accepted before the others get their turn again.
-const ACCEPTS: usize = 64;
-/// How long the listener rests when there are no descriptors left.
-const REST: Duration = Duration::from_millis(100);
+/// At most this many clients are accepted before established connections are served again.
+const MAX_ACCEPTS_PER_TURN: usize = 64;
+/// How long the server stops accepting after an error, such as running out of descriptors.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// A connection takes one descriptor and nine memory mappings. This keeps all services of a
 /// process below the kernel's default of 65,530 mappings, beyond which allocations fail.
-const DESCRIPTORS_MAX: RawFd = 6000;
+const MAX_DESCRIPTORS: RawFd = 6000;
 
 impl Server {
     pub(super) fn accept_clients(&mut self) {
-        for _ in 0..ACCEPTS {
+        for _ in 0..MAX_ACCEPTS_PER_TURN {
             match self.listener.accept() {
                 Ok((stream, _)) => self.begin_handshake(stream),
                 Err(e) => match e.raw_os_error() {
                     Some(libc::EAGAIN) => return,
                     Some(libc::EINTR | libc::ECONNABORTED) => {}
-                    _ => return self.rest(&e),
+                    _ => return self.pause_accepting(&e),
                 },
             }
         }
     }
 
-    /// The listener would report the same client for ever.
-    fn rest(&mut self, why: &io::Error) {
-        tracing::error!(service = %self.config.service, "cannot accept clients for now: {why}");
+    /// Stops polling the listener for a while. Otherwise the client that could not be accepted
+    /// would keep it readable, and the server would spin.
+    fn pause_accepting(&mut self, error: &io::Error) {
+        tracing::error!(service = %self.config.service, "cannot accept clients for now: {error}");
         self.unwatch(&self.listener);
-        self.accept_again_at = Some(Instant::now() + REST);
+        self.accept_again_at = Some(Instant::now() + ACCEPT_BACKOFF);
     }
 
     fn begin_handshake(&mut self, stream: UnixStream) {
-        let deadline = Instant::now() + self.config.limits.handshake_time;
+        let deadline = Instant::now() + self.config.limits.handshake_timeout;
         let Ok(handshake) = Handshake::new(stream, deadline) else { return };
         if self.handshakes.len() >= self.config.limits.handshakes {
-            self.drop_a_handshake(handshake.maker.uid);
+            self.evict_handshake(handshake.connector.uid);
         }
         let number = self.next_handshake;
         self.next_handshake += 1;
-        if self.watch(&handshake.stream, Token::Handshake(number)).is_ok() {
+        if self.watch(&handshake.stream, EpollToken::Handshake(number)).is_ok() {
             self.handshakes.insert(number, handshake);
             self.advance_handshake(number);
         }
     }
 
-    /// Makes room: the oldest handshake of the same user goes, if there is one,
-    /// else the oldest that is not user 0's, so that strangers lock out nobody.
-    fn drop_a_handshake(&mut self, uid: u32) {
+    /// Drops one pending handshake to make room for a new one from `uid`. The choice keeps
+    /// unprivileged users from locking out others: the oldest handshake of the same user (except
+    /// user 0), or else the oldest of any user but 0, or else the oldest.
+    fn evict_handshake(&mut self, uid: u32) {
         let all = || self.handshakes.iter();
-        let same = all().find(|(_, h)| h.maker.uid == uid && uid != 0);
-        let victim =
-            same.or_else(|| all().find(|(_, h)| h.maker.uid != 0)).or_else(|| all().next());
+        let same_user = all().find(|(_, h)| h.connector.uid == uid && uid != 0);
+        let victim = same_user
+            .or_else(|| all().find(|(_, h)| h.connector.uid != 0))
+            .or_else(|| all().next());
         if let Some(number) = victim.map(|(number, _)| *number) {
             self.handshakes.remove(&number);
             self.stats.over_limit += 1;
-            // Any local user can cause this, so the lines become rarer as it goes on.
+            // Any local user can cause this, so it is logged at exponentially growing intervals.
             self.dropped_handshakes += 1;
             if self.dropped_handshakes.is_power_of_two() {
                 let (service, most) = (&self.config.service, self.config.limits.handshakes);
@@ -90,17 +93,17 @@ impl Server {
         self.unwatch(&handshake.stream);
         match step {
             Step::Waiting => {}
-            Step::Failed(why) => {
-                let pid = handshake.maker.pid;
-                tracing::debug!(service = %self.config.service, pid, "handshake failed: {why}");
+            Step::Failed(error) => {
+                let pid = handshake.connector.pid;
+                tracing::debug!(service = %self.config.service, pid, "handshake failed: {error}");
                 self.stats.failed_handshakes += 1;
             }
-            Step::Asked(asked) => self.judge(handshake, asked),
+            Step::ReceivedRequest(received) => self.on_connection_request(handshake, received),
         }
     }
 
-    /// Who comes before the daemon is ready tries again: no news.
-    fn say_refused(&self, peer: &Peer, refusal: Refusal) {
+    /// A client that connects too early, or on a remote node, is expected and gets no warning.
+    fn log_refusal(&self, peer: &Peer, refusal: Refusal) {
         let service = &self.config.service;
         if refusal == Refusal::NOT_READY {
             tracing::debug!("{service} is not ready: asking {peer} to retry");
@@ -112,17 +115,18 @@ impl Server {
         }
     }
 
-    fn judge(&mut self, handshake: Handshake, asked: Asked) {
-        let peer = handshake.peer(asked.sender);
-        let grant = match (self.rule)(&peer) {
-            Ok(grant) => grant,
+    fn on_connection_request(&mut self, handshake: Handshake, received: ReceivedRequest) {
+        let peer = handshake.peer(received.sender);
+        let access = match (self.rule)(&peer) {
+            Ok(access) => access,
             Err(Refusal(errno)) => {
-                self.say_refused(&peer, Refusal(errno));
+                self.log_refusal(&peer, Refusal(errno));
                 self.stats.refused += 1;
                 return handshake.refuse(errno);
             }
         };
-        if let Some((errno, limit)) = self.limit_reached(&peer, asked, handshake.stream.as_raw_fd())
+        if let Some((errno, limit)) =
+            self.limit_reached(&peer, received, handshake.stream.as_raw_fd())
         {
             let service = &self.config.service;
             tracing::warn!("Refusing a connection to {service} ({peer}): the limit is {limit}");
@@ -130,9 +134,9 @@ impl Server {
             return handshake.refuse(errno);
         }
         let conn = self.config.numbers.next();
-        match handshake.finish(&self.config, asked, &peer, &grant, conn.0) {
+        match handshake.finish(&self.config, received, &peer, &access, conn.0) {
             Err((handshake, e)) => {
-                let (service, shared) = (&self.config.service, self.config.shared_folder.display());
+                let (service, shared) = (&self.config.service, self.config.shm_root.display());
                 tracing::warn!("Cannot set up a connection to {service} ({peer}) in {shared}: {e}");
                 self.stats.failed_handshakes += 1;
                 handshake.refuse(e.raw_os_error().unwrap_or(libc::EIO));
@@ -146,9 +150,9 @@ impl Server {
 
     fn admit(&mut self, connection: Connection, peer: Peer) {
         let conn = connection.conn;
-        let watched = self.watch(&connection.stream, Token::Stream(conn)).and_then(|()| {
+        let watched = self.watch(&connection.stream, EpollToken::Stream(conn)).and_then(|()| {
             let requests = connection.channels.request_socket();
-            requests.map_or(Ok(()), |socket| self.watch(socket, Token::Requests(conn)))
+            requests.map_or(Ok(()), |socket| self.watch(socket, EpollToken::Requests(conn)))
         });
         if let Err(e) = watched {
             tracing::warn!(service = %self.config.service, %peer, "cannot watch a client: {e}");
@@ -158,10 +162,15 @@ impl Server {
         self.ready.push_back(Event::Accepted { conn, peer });
     }
 
-    /// The limit that one more connection would exceed, and the error for it.
-    fn limit_reached(&self, peer: &Peer, asked: Asked, socket: RawFd) -> Option<(i32, String)> {
+    /// The limit that this connection would exceed, if any.
+    fn limit_reached(
+        &self,
+        peer: &Peer,
+        received: ReceivedRequest,
+        socket: RawFd,
+    ) -> Option<(i32, String)> {
         let limits = &self.config.limits;
-        let (wanted, most) = (asked.request.max_msg_size, self.config.message_max);
+        let (wanted, most) = (received.request.max_msg_size, self.config.message_max);
         if wanted > most {
             let limit = format!("{most} bytes per message, and the client asks for {wanted}");
             return Some((libc::EMSGSIZE, limit));
@@ -179,7 +188,7 @@ impl Server {
         if own().count() >= most {
             return Some((libc::EMFILE, format!("{most} connections per user")));
         }
-        // The kernel hands out the lowest free number, so all below it are in use.
+        // The kernel allocates the lowest free descriptor, so all below this one are in use.
         let most = descriptors_for_users();
         if socket >= most {
             return Some((libc::EMFILE, format!("{most} open files for clients other than root")));
@@ -197,7 +206,7 @@ impl Server {
                 break;
             }
             let handshake = entry.remove();
-            let pid = handshake.maker.pid;
+            let pid = handshake.connector.pid;
             tracing::info!(service = %self.config.service, pid, "client did not finish its handshake");
             self.stats.failed_handshakes += 1;
         }
@@ -207,6 +216,6 @@ impl Server {
 /// How many descriptors the process may have open and still accept a client other than root.
 /// The rest remains for the daemon's own files and children.
 fn descriptors_for_users() -> RawFd {
-    let Ok((limit, _)) = getrlimit(Resource::RLIMIT_NOFILE) else { return DESCRIPTORS_MAX };
-    RawFd::try_from(limit - limit / 8).unwrap_or(RawFd::MAX).min(DESCRIPTORS_MAX)
+    let Ok((limit, _)) = getrlimit(Resource::RLIMIT_NOFILE) else { return MAX_DESCRIPTORS };
+    RawFd::try_from(limit - limit / 8).unwrap_or(RawFd::MAX).min(MAX_DESCRIPTORS)
 }

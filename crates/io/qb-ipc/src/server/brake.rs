@@ -1,8 +1,8 @@
-//! Slows down a client that sends faster than it reads, before its backlog costs it the connection.
+//! Slows down a client that sends faster than it reads, before its backlog gets it disconnected.
 //!
-//! A CPG client receives its own messages. With one thread that sends and another that reads, it
-//! can outrun itself. The brake shows the client flow control level 2, and the server still takes
-//! the requests that were already sent.
+//! A CPG client receives its own messages. If one of its threads sends and another reads, the
+//! sender can outpace the reader. While the *brake* is applied, the client sees flow control level
+//! 2, but the server still serves the requests that have already been sent.
 
 use std::time::{Duration, Instant};
 
@@ -27,7 +27,7 @@ impl Brake {
         self.last_read.is_some()
     }
 
-    /// Counts a request that was taken while messages were queued for the client.
+    /// Counts a request that was received while messages were queued for the client.
     pub(super) fn on_request(&mut self) {
         self.owed_reads += READS_PER_REQUEST;
     }

@@ -1,4 +1,4 @@
-//! What a service is like, and what it grants its clients at most.
+//! The settings and resource limits of a service.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -8,17 +8,18 @@ use std::time::Duration;
 use sansio::edge::Conn;
 
 use super::BrakeLimits;
-use crate::directory::SHM;
+use crate::directory::SHM_ROOT;
 use crate::message::CONNECTION_RESPONSE_SIZE;
 use crate::name::Naming;
 use crate::transport::Transport;
 
-/// Hands out connection numbers; the services of one daemon share one.
+/// Allocates connection IDs. The services of one daemon share an allocator.
 #[derive(Clone, Debug)]
+#[deprecated = "later:ConnNumbers=ConnIdAllocator"]
 pub struct ConnNumbers(Arc<AtomicU64>);
 
 impl Default for ConnNumbers {
-    /// Starts at 2^32, where the numbers of accepted connections begin.
+    /// Starts at 2^32, which is where the IDs of accepted connections begin.
     fn default() -> Self {
         Self(Arc::new(AtomicU64::new(1 << 32)))
     }
@@ -30,36 +31,37 @@ impl ConnNumbers {
     }
 }
 
-/// Bounds of what clients can make a service hold. docs/SECURITY.md lists the defaults.
+/// Limits on the resources that clients can make a service use. docs/SECURITY.md lists the
+/// defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Connections of one user; user 0 has no such limit.
+    /// Connections per user. User 0 is exempt.
     pub connections_per_user: usize,
     /// Connections in total.
     pub connections: usize,
-    /// Further connections that only user 0 can have.
+    /// Additional connections that only user 0 may use.
     pub reserved_for_root: usize,
-    /// Bytes of shared memory of one user's connections; user 0 has no such limit.
+    /// Bytes of shared memory for the connections of one user. User 0 is exempt.
     pub shared_bytes_per_user: u64,
-    /// Handshakes that are not finished, in total; beyond it the oldest goes.
+    /// Pending handshakes in total. An old one is dropped to make room for a new one.
     pub handshakes: usize,
-    /// How long a handshake may take.
-    pub handshake_time: Duration,
-    /// Bytes that wait for one client when `Blocked` is said.
+    pub handshake_timeout: Duration,
+    /// [`super::Event::Blocked`] is reported when this many bytes are queued for a client.
     pub queue_blocked_bytes: usize,
-    /// Messages that wait for one client when `Blocked` is said.
+    /// [`super::Event::Blocked`] is reported when this many messages are queued for a client.
     pub queue_blocked_messages: usize,
-    /// Bytes that may wait for one client; more costs the connection.
+    /// A client is disconnected when more bytes than this would be queued for it.
     pub queue_bytes: usize,
-    /// Messages that may wait for one client; more cost the connection.
+    /// A client is disconnected when more messages than this would be queued for it.
     pub queue_messages: usize,
-    /// Bytes that may wait for all clients together; more cost the connection for
-    /// which most waits.
+    /// Queued bytes for all clients together. Beyond this, the client with the largest queue is
+    /// disconnected.
+    #[deprecated = "later:queue_bytes_of_all=queue_bytes_total"]
     pub queue_bytes_of_all: usize,
     /// When a client that sends faster than it reads is slowed down. By default it never is.
     pub brake: Option<BrakeLimits>,
-    /// How long a connection that was closed may take to accept what is queued.
-    pub linger_time: Duration,
+    /// How long a closing connection may take to receive its queued messages.
+    pub linger_timeout: Duration,
 }
 
 impl Default for Limits {
@@ -70,50 +72,49 @@ impl Default for Limits {
             reserved_for_root: 64,
             shared_bytes_per_user: 16 << 30,
             handshakes: 512,
-            handshake_time: Duration::from_secs(5),
+            handshake_timeout: Duration::from_secs(5),
             queue_blocked_bytes: 8 << 20,
             queue_blocked_messages: 2048,
             queue_bytes: 16 << 20,
             queue_messages: 4096,
             queue_bytes_of_all: 256 << 20,
             brake: None,
-            linger_time: Duration::from_secs(2),
+            linger_timeout: Duration::from_secs(2),
         }
     }
 }
 
-/// One service.
 #[derive(Clone, Debug)]
 pub struct ServerConfig {
-    /// Its name, under which clients find it.
+    /// The name by which clients connect.
     pub service: String,
-    /// How the name becomes an address.
     pub naming: Naming,
-    /// How its messages travel.
     pub transport: Transport,
-    /// The least that a connection carries, in bytes with header, whatever the
-    /// client asked for (libqb: the enforced buffer size).
+    /// The lowest maximum message length that a connection gets, even if the client requests less
+    /// (libqb's enforced buffer size). It is in bytes and includes the header.
+    #[deprecated = "later:message_min=min_buffer_size"]
     pub message_min: u32,
-    /// The most that a client may ask for; more is refused with `EMSGSIZE`.
+    /// The highest maximum message length that a client may request. More is refused with
+    /// `EMSGSIZE`.
+    #[deprecated = "later:message_max=max_buffer_size"]
     pub message_max: u32,
-    /// Bounds of queues and counts.
     pub limits: Limits,
-    /// Where connections' files are made.
-    pub shared_folder: PathBuf,
-    /// Where connections' numbers come from.
+    /// The directory in which the connection directories are created.
+    pub shm_root: PathBuf,
+    #[deprecated = "later:numbers=conn_ids"]
     pub numbers: ConnNumbers,
-    /// How long to watch a connection's memory for its next request before
-    /// sleeping; zero never to.
+    /// How long to busy-wait for a client's next request before sleeping. Zero disables
+    /// busy-waiting.
     pub spin: Duration,
-    /// How late requests may be taken of a client that sends many: its doorbells
-    /// then wake nobody, and the caller of [`super::Server::poll_event`] best comes
-    /// back as [`super::Server::look_again_in`] says. Zero: each doorbell wakes.
+    /// How often a client that sends bursts of requests is polled, and so the longest delay of its
+    /// requests. The caller should follow [`super::Server::next_poll_in`]. Zero disables polling,
+    /// and every notification then wakes the server.
+    #[deprecated = "later:patience=poll_interval"]
     pub patience: Duration,
 }
 
 impl ServerConfig {
-    /// A service with the defaults of this machine: SHM, names as the
-    /// administrator wants them.
+    /// The default settings: SHM, with the socket naming that this machine uses.
     pub fn new(service: impl Into<String>) -> Self {
         Self {
             service: service.into(),
@@ -122,7 +123,7 @@ impl ServerConfig {
             message_min: u32::try_from(CONNECTION_RESPONSE_SIZE).unwrap_or(u32::MAX),
             message_max: 64 << 20,
             limits: Limits::default(),
-            shared_folder: SHM.into(),
+            shm_root: SHM_ROOT.into(),
             numbers: ConnNumbers::default(),
             spin: crate::spin::default_time(),
             patience: Duration::ZERO,

@@ -1,4 +1,5 @@
-//! One accepted connection: channels, queue, doorbells, counters.
+//! The server's state of one established connection: channels, send queue, notifications, flow
+//! control and statistics.
 
 use std::io;
 use std::os::unix::net::UnixStream;
@@ -7,21 +8,21 @@ use std::time::Instant;
 use sansio::edge::{Channel, Conn, Frame};
 
 use super::brake::Brake;
-use super::polled::Pace;
 use super::config::Limits;
-use super::queue::{Message, Pressure, Queue};
+use super::polled::RequestRate;
+use super::queue::{PressureChange, QueuedMessage, SendQueue};
 use crate::access::Peer;
 use crate::directory::Directory;
 use crate::message::{ID_DISCONNECT, REQUEST_HEADER_SIZE, RESPONSE_HEADER_SIZE, response_header};
 use crate::ring::Broken;
 use crate::stats::ConnectionStats;
 use crate::syscall;
-use crate::transport::{Sent, ServerChannels};
+use crate::transport::{SendOutcome, ServerChannels};
 
-/// Doorbells sent at once.
-const BELLS_MAX: usize = 64;
+/// At most this many notifications are batched, or sent with one system call.
+const MAX_NOTIFICATION_BATCH: usize = 64;
 
-/// Why a message was not taken.
+/// Why a message was neither sent nor queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendError {
     /// There is no such connection, or it is ending.
@@ -59,21 +60,20 @@ pub(super) struct Connection {
     pub(super) channels: ServerChannels,
     pub(super) max_msg_size: u32,
     pub(super) stats: ConnectionStats,
-    queue: Queue,
-    /// The level that the application has set.
+    queue: SendQueue,
+    /// The flow control level that the application has set. The brake can raise the published one.
     flow_control: u8,
     brake: Brake,
-    /// Events in the ring that are to be announced when the turn ends.
-    unannounced: usize,
-    /// Doorbells that the stream had no room for.
-    bells_owed: usize,
-    /// It stands in the server's list of connections with requests.
+    /// The number of events whose notifications are deferred, so that they can be sent together.
+    batched_notifications: usize,
+    /// The number of notifications that did not fit into the stream socket.
+    outstanding_notifications: usize,
+    /// Whether the connection is in the server's `runnable` list.
     pub(super) runnable: bool,
-    /// How fast its requests come.
-    pub(super) pace: Pace,
-    /// It was closed, lives on until its queue is sent, at most until then.
+    pub(super) request_rate: RequestRate,
+    /// Set while a closed connection sends its remaining messages: the reason, and the deadline.
     pub(super) closing: Option<(String, Instant)>,
-    /// Kept last: its files go when nothing uses them any more.
+    /// The last field, so that the files are removed after the channels have been dropped.
     _directory: Directory,
 }
 
@@ -94,19 +94,19 @@ impl Connection {
             channels,
             max_msg_size,
             stats: ConnectionStats { client_pid, ..ConnectionStats::default() },
-            queue: Queue::default(),
+            queue: SendQueue::default(),
             flow_control: 0,
             brake: Brake::default(),
-            unannounced: 0,
-            bells_owed: 0,
+            batched_notifications: 0,
+            outstanding_notifications: 0,
             runnable: false,
-            pace: Pace::default(),
+            request_rate: RequestRate::default(),
             closing: None,
             _directory: directory,
         }
     }
 
-    /// Whether requests are taken at present.
+    /// Whether the server currently reads this client's requests.
     pub(super) fn is_served(&self) -> bool {
         self.flow_control == 0 && self.closing.is_none()
     }
@@ -115,21 +115,19 @@ impl Connection {
         !self.queue.is_empty()
     }
 
-    /// Bytes that wait for the client.
     pub(super) fn queued_bytes(&self) -> usize {
         self.queue.bytes()
     }
 
-    /// Whether events wait for the end of the turn to be announced.
-    pub(super) fn is_unannounced(&self) -> bool {
-        self.unannounced > 0
+    pub(super) fn has_batched_notifications(&self) -> bool {
+        self.batched_notifications > 0
     }
 
-    pub(super) fn owes_bells(&self) -> bool {
-        self.bells_owed > 0
+    pub(super) fn has_outstanding_notifications(&self) -> bool {
+        self.outstanding_notifications > 0
     }
 
-    /// Takes the next request.
+    /// Receives the next request, if there is one. After an error, the connection must be closed.
     pub(super) fn take(&mut self) -> Taken {
         match self.channels.try_receive(self.max_msg_size) {
             Ok(None) => Taken::Nothing,
@@ -152,7 +150,7 @@ impl Connection {
         Taken::End(format!("protocol error from the client: {what}"))
     }
 
-    /// Sends a message, or queues it behind those that wait.
+    /// Sends a message, or queues it if its channel is full or has earlier messages queued.
     pub(super) fn send(
         &mut self,
         channel: Channel,
@@ -160,51 +158,52 @@ impl Connection {
         error: i32,
         body: &[u8],
         limits: &Limits,
-    ) -> Result<Pressure, SendError> {
+    ) -> Result<PressureChange, SendError> {
         if body.len() + RESPONSE_HEADER_SIZE > self.max_msg_size as usize {
             return Err(SendError::TooLong);
         }
         if self.queue.front(channel).is_none() {
-            match self.put(channel, id, error, body) {
-                Ok(Sent::Yes) => return Ok(Pressure::Same),
-                Ok(Sent::TooLong) => return Err(SendError::TooLong),
-                Ok(Sent::Full) => {}
+            match self.write_to_channel(channel, id, error, body) {
+                Ok(SendOutcome::Sent) => return Ok(PressureChange::Unchanged),
+                Ok(SendOutcome::TooLong) => return Err(SendError::TooLong),
+                Ok(SendOutcome::Full) => {}
                 Err(_) => return Err(SendError::Gone),
             }
         }
         self.stats.send_retries += 1;
-        let message = Message { id, error, body: body.to_vec() };
+        let message = QueuedMessage { id, error, body: body.to_vec() };
         let pressure = self.queue.push(channel, message, limits).ok_or(SendError::Overrun)?;
         self.stats.queued_total += 1;
-        self.stats.overload += u64::from(pressure == Pressure::Blocked);
+        self.stats.overload += u64::from(pressure == PressureChange::Blocked);
         Ok(pressure)
     }
 
-    /// Sends what waits, as far as there is room. Says whether anything went.
-    pub(super) fn flush(&mut self, limits: &Limits) -> Result<(bool, Pressure), Broken> {
-        let (queued, mut pressure) = (self.queue.len(), Pressure::Same);
+    /// Sends queued messages until the channels are full. The first result is whether any message
+    /// left the queue.
+    pub(super) fn flush(&mut self, limits: &Limits) -> Result<(bool, PressureChange), Broken> {
+        let (queued, mut pressure) = (self.queue.len(), PressureChange::Unchanged);
         for channel in [Channel::Response, Channel::Event] {
             while let Some(message) = self.queue.front(channel) {
                 let header = response_header(message.id, message.error, message.body.len());
                 let sent = self.channels.try_send(channel, &header, &message.body)?;
                 match sent {
-                    Sent::Full => {
+                    SendOutcome::Full => {
                         self.stats.send_retries += 1;
                         break;
                     }
-                    Sent::Yes => {
+                    SendOutcome::Sent => {
                         let len = header.len() + message.body.len();
-                        self.sent(channel, len).map_err(|e| Broken(e.to_string()))?;
+                        self.on_sent(channel, len).map_err(|e| Broken(e.to_string()))?;
                     }
-                    Sent::TooLong => {
+                    SendOutcome::TooLong => {
                         tracing::warn!(
                             len = message.body.len(),
                             "Dropping a queued IPC message that is too long"
                         );
                     }
                 }
-                if self.queue.pop(channel, limits) == Pressure::Writable {
-                    pressure = Pressure::Writable;
+                if self.queue.pop(channel, limits) == PressureChange::Writable {
+                    pressure = PressureChange::Writable;
                 }
             }
         }
@@ -217,44 +216,53 @@ impl Connection {
         Ok((read > 0, pressure))
     }
 
-    fn put(&mut self, channel: Channel, id: i32, error: i32, body: &[u8]) -> io::Result<Sent> {
-        // Who has the answer of a request may look at once for the events that the
-        // request brought about. Clients that send a flood of requests do not.
-        if channel == Channel::Response && self.unannounced > 0 && !self.pace.is_calm {
-            self.ring_bells()?;
+    fn write_to_channel(
+        &mut self,
+        channel: Channel,
+        id: i32,
+        error: i32,
+        body: &[u8],
+    ) -> io::Result<SendOutcome> {
+        // A client that receives a response may immediately check for the events that its request
+        // caused, so their notifications must precede it. Clients that send bursts do not do that.
+        if channel == Channel::Response
+            && self.batched_notifications > 0
+            && !self.request_rate.is_polled
+        {
+            self.send_notifications()?;
         }
         let header = response_header(id, error, body.len());
         let sent = self.channels.try_send(channel, &header, body);
         let sent = sent.map_err(|Broken(what)| io::Error::other(what))?;
-        if sent == Sent::Yes {
-            self.sent(channel, header.len() + body.len())?;
+        if sent == SendOutcome::Sent {
+            self.on_sent(channel, header.len() + body.len())?;
         }
         Ok(sent)
     }
 
-    fn sent(&mut self, channel: Channel, len: usize) -> io::Result<()> {
+    fn on_sent(&mut self, channel: Channel, len: usize) -> io::Result<()> {
         self.stats.bytes_sent += len as u64;
         if channel != Channel::Event {
             self.stats.responses += 1;
             return Ok(());
         }
         self.stats.events += 1;
-        if self.channels.has_doorbell() {
-            self.unannounced += 1;
-            if self.unannounced == BELLS_MAX {
-                self.ring_bells()?;
+        if self.channels.uses_notifications() {
+            self.batched_notifications += 1;
+            if self.batched_notifications == MAX_NOTIFICATION_BATCH {
+                self.send_notifications()?;
             }
         }
         Ok(())
     }
 
-    /// Announces events, as many as the stream takes.
-    pub(super) fn ring_bells(&mut self) -> io::Result<()> {
-        self.bells_owed += std::mem::take(&mut self.unannounced);
-        while self.bells_owed > 0 {
-            let count = self.bells_owed.min(BELLS_MAX);
-            match syscall::send(&self.stream, &[&[0; BELLS_MAX][..count]]) {
-                Ok(rung) => self.bells_owed -= rung,
+    /// Sends the batched and outstanding notifications, as far as the stream socket has room.
+    pub(super) fn send_notifications(&mut self) -> io::Result<()> {
+        self.outstanding_notifications += std::mem::take(&mut self.batched_notifications);
+        while self.outstanding_notifications > 0 {
+            let count = self.outstanding_notifications.min(MAX_NOTIFICATION_BATCH);
+            match syscall::send(&self.stream, &[&[0; MAX_NOTIFICATION_BATCH][..count]]) {
+                Ok(sent) => self.outstanding_notifications -= sent,
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => {
                     self.stats.send_retries += 1;
@@ -266,14 +274,14 @@ impl Connection {
         Ok(())
     }
 
-    /// Sets the flow control level, for the client to see.
+    /// Sets the flow control level, and publishes it to the client.
     pub(super) fn set_flow_control(&mut self, level: u8) {
         self.flow_control = level;
         self.publish_flow_control();
     }
 
     fn publish_flow_control(&mut self) {
-        // Level 1 refuses more kinds of requests than level 2.
+        // The application's level takes precedence. Level 1 holds back more clients than level 2.
         let level =
             if self.flow_control == 0 && self.brake.is_applied() { 2 } else { self.flow_control };
         if self.stats.flow_control_state != level {
@@ -283,7 +291,7 @@ impl Connection {
         }
     }
 
-    /// The counters, with the present lengths of the queues.
+    /// The counters, with the current queue lengths.
     pub(super) fn stats(&self) -> ConnectionStats {
         ConnectionStats {
             queued: self.queue.len() as u64,
@@ -292,16 +300,15 @@ impl Connection {
         }
     }
 
-    /// Bytes of shared memory that it takes, about.
     pub(super) fn shared_bytes(&self) -> u64 {
-        shared_bytes(self.max_msg_size, self.channels.has_doorbell())
+        shared_bytes(self.max_msg_size, self.channels.uses_notifications())
     }
 }
 
-/// What a connection with messages of `max_msg_size` bytes takes in shared memory.
-pub(super) fn shared_bytes(max_msg_size: u32, rings: bool) -> u64 {
+/// The approximate number of bytes of shared memory that a connection uses.
+pub(super) fn shared_bytes(max_msg_size: u32, is_shm: bool) -> u64 {
     let page = crate::memory::page_size() as u64;
-    if !rings {
+    if !is_shm {
         return page;
     }
     3 * (crate::chunk::data_size(max_msg_size, crate::memory::page_size()) as u64 + 3 * page)

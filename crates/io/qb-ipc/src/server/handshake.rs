@@ -1,4 +1,4 @@
-//! From an accepted stream socket to a connection, or to a refusal.
+//! The server's side of the handshake, which turns an accepted stream socket into a connection.
 
 use std::io;
 use std::os::fd::{AsRawFd, RawFd};
@@ -8,38 +8,38 @@ use std::time::Instant;
 use sansio::edge::Credentials;
 
 use super::config::ServerConfig;
-use crate::access::{Grant, Peer};
+use crate::access::{FileAccess, Peer};
 use crate::directory::Directory;
 use crate::message::{
     self, CONNECTION_REQUEST_SIZE, ConnectionRequest, ConnectionResponse,
     encode_connection_response,
 };
 use crate::syscall;
-use crate::transport::{Opening, ServerChannels, Transport};
+use crate::transport::{ChannelSetup, ServerChannels, Transport};
 
-/// A client that has connected to the stream socket and not yet said all.
+/// A client that has connected, and has not sent its whole connection request yet.
 pub(super) struct Handshake {
     pub(super) stream: UnixStream,
     pub(super) deadline: Instant,
-    /// Who called `connect`.
-    pub(super) maker: Credentials,
+    /// The credentials with which the client called `connect` (`SO_PEERCRED`).
+    pub(super) connector: Credentials,
     bytes: [u8; CONNECTION_REQUEST_SIZE],
     len: usize,
     sender: Option<Credentials>,
 }
 
-/// A whole connection request.
+/// A complete connection request.
 #[derive(Clone, Copy)]
-pub(super) struct Asked {
+pub(super) struct ReceivedRequest {
     pub(super) request: ConnectionRequest,
-    /// Who sent it, by the control message.
+    /// The credentials of its sender, from the control message.
     pub(super) sender: Credentials,
 }
 
 /// How far a handshake is.
 pub(super) enum Step {
     Waiting,
-    Asked(Asked),
+    ReceivedRequest(ReceivedRequest),
     Failed(String),
 }
 
@@ -47,21 +47,21 @@ impl Handshake {
     pub(super) fn new(stream: UnixStream, deadline: Instant) -> io::Result<Self> {
         stream.set_nonblocking(true)?;
         syscall::set_pass_credentials(&stream, true)?;
-        let maker = syscall::peer_credentials(&stream)?;
+        let connector = syscall::peer_credentials(&stream)?;
         let bytes = [0; CONNECTION_REQUEST_SIZE];
-        Ok(Self { stream, deadline, maker, bytes, len: 0, sender: None })
+        Ok(Self { stream, deadline, connector, bytes, len: 0, sender: None })
     }
 
-    /// Reads what has come.
+    /// Reads the available bytes, and returns the request once it is complete.
     pub(super) fn advance(&mut self) -> Step {
         while self.len < CONNECTION_REQUEST_SIZE {
             match syscall::receive(&self.stream, &mut self.bytes[self.len..]) {
-                Ok(got) if got.len == 0 => {
+                Ok(received) if received.len == 0 => {
                     return Step::Failed("the client closed the connection".into());
                 }
-                Ok(got) => {
-                    self.len += got.len;
-                    self.sender = self.sender.or(got.sender.filter(|c| !is_unknown(*c)));
+                Ok(received) => {
+                    self.len += received.len;
+                    self.sender = self.sender.or(received.sender.filter(|c| !is_unknown(*c)));
                 }
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return Step::Waiting,
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
@@ -70,57 +70,58 @@ impl Handshake {
         }
         match message::decode_connection_request(&self.bytes) {
             Ok(request) => {
-                let sender = self.sender.unwrap_or(self.maker);
-                Step::Asked(Asked { request, sender })
+                let sender = self.sender.unwrap_or(self.connector);
+                Step::ReceivedRequest(ReceivedRequest { request, sender })
             }
             Err(e) => Step::Failed(format!("invalid connection request: {e}")),
         }
     }
 
-    /// Who the client is. It counts as user or group 0 only where both the one
-    /// who made the socket and the one who wrote to it are.
+    /// The client's identity. It counts as user or group 0 only if both the process that connected
+    /// the socket and the one that sent the request do.
     pub(super) fn peer(&self, sender: Credentials) -> Peer {
         let root_by_both = |sent: u32, made: u32| if sent == 0 { made } else { sent };
         let credentials = Credentials {
             pid: sender.pid,
-            uid: root_by_both(sender.uid, self.maker.uid),
-            gid: root_by_both(sender.gid, self.maker.gid),
+            uid: root_by_both(sender.uid, self.connector.uid),
+            gid: root_by_both(sender.gid, self.connector.gid),
         };
-        // Without its groups a peer is less, never more.
+        // Omitting the groups can only reduce a client's access.
         let groups = syscall::peer_groups(&self.stream).unwrap_or_default();
         Peer { credentials, groups }
     }
 
-    /// Ends the handshake with an error number that the client gets to see.
+    /// Ends the handshake, and sends the client this error number.
     pub(super) fn refuse(self, errno: i32) {
         let response = ConnectionResponse { error: -errno, ..ConnectionResponse::default() };
-        let _ = answer(&self.stream, &response);
+        let _ = send_response(&self.stream, &response);
     }
 
-    /// Makes the connection's files and sockets and tells the client.
+    /// Creates the connection's files and sockets, and sends the connection response. The last
+    /// value of the result is the agreed maximum message length.
     pub(super) fn finish(
         self,
         config: &ServerConfig,
-        asked: Asked,
+        received: ReceivedRequest,
         peer: &Peer,
-        grant: &Grant,
+        access: &FileAccess,
         cookie: u64,
     ) -> Result<(UnixStream, ServerChannels, Directory, u32), (Self, io::Error)> {
-        let max_msg_size = asked.request.max_msg_size.max(config.message_min);
+        let max_msg_size = received.request.max_msg_size.max(config.message_min);
         let number: RawFd = self.stream.as_raw_fd();
         let made = (|| {
             syscall::set_pass_credentials(&self.stream, false)?;
-            let root = &config.shared_folder;
+            let root = &config.shm_root;
             let mut directory = Directory::create(root, peer.credentials.pid, number)?;
-            let opening = Opening {
+            let setup = ChannelSetup {
                 service: &config.service,
                 max_msg_size,
-                sender_uid: asked.sender.uid,
-                grant,
+                sender_uid: received.sender.uid,
+                access,
                 directory: &directory,
             };
-            let made = ServerChannels::create(config.transport, &opening)?;
-            directory.hand_over(peer, grant, config.transport == Transport::Shm)?;
+            let made = ServerChannels::create(config.transport, &setup)?;
+            directory.hand_over(peer, access, config.transport == Transport::Shm)?;
             Ok((made, directory))
         })();
         let ((channels, mut response), directory) = match made {
@@ -128,23 +129,23 @@ impl Handshake {
             Err(e) => return Err((self, e)),
         };
         response.cookie = cookie;
-        match answer(&self.stream, &response) {
+        match send_response(&self.stream, &response) {
             Ok(()) => Ok((self.stream, channels, directory, max_msg_size)),
             Err(e) => Err((self, e)),
         }
     }
 }
 
-/// What the kernel says of bytes that were written after the socket was accepted
-/// and before it asked for credentials.
+/// Recognizes the placeholder credentials that the kernel reports for bytes that were sent after
+/// the socket was accepted but before `SO_PASSCRED` was set on it.
 fn is_unknown(sender: Credentials) -> bool {
     const OVERFLOW: u32 = 65534;
     sender.pid == 0 && sender.uid == OVERFLOW
 }
 
-/// Sends the answer whole: libqb's clients hardly wait for a second part, and a
-/// fresh socket has room for it.
-fn answer(stream: &UnixStream, response: &ConnectionResponse) -> io::Result<()> {
+/// Sends the response with one system call, because libqb's clients wait only briefly for a second
+/// part. A new socket always has room for it.
+fn send_response(stream: &UnixStream, response: &ConnectionResponse) -> io::Result<()> {
     let bytes = encode_connection_response(response);
     let sent = syscall::send(stream, &[&bytes])?;
     if sent == bytes.len() {

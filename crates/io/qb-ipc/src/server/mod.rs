@@ -1,17 +1,16 @@
 //! The server of one service.
 //!
-//! All its descriptors stand in an epoll set of its own, and the runtime waits
-//! for that set alone: a turn costs as much as there is to do, not as there are
-//! clients. [`Server::poll_event`] hands out one event at a time, requests of
-//! several clients in turn.
+//! Its descriptors are in its own epoll set, and tokio waits only for that set. The cost of a turn
+//! therefore depends on the amount of work, not on the number of clients. [`Server::poll_event`]
+//! returns one event at a time, and serves the requests of different clients in round-robin order.
 
 mod accept;
 mod brake;
-mod polled;
 mod config;
 mod connection;
 mod handshake;
 mod poll;
+mod polled;
 mod queue;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -30,7 +29,7 @@ use tokio::time::Sleep;
 
 use crate::access::{Peer, Rule};
 use crate::directory;
-use crate::spin::Spin;
+use crate::spin::SpinWait;
 use crate::stats::{ConnectionStats, ServiceStats};
 use crate::syscall;
 
@@ -39,118 +38,116 @@ pub use config::{ConnNumbers, Limits, ServerConfig};
 pub use connection::SendError;
 use connection::{Connection, Taken};
 use handshake::Handshake;
-use queue::Pressure;
+use queue::PressureChange;
 
-/// Requests handed out before the descriptors are looked at again.
-const TURN: u32 = 64;
-/// Rounds without an event after which the runtime gets its turn.
-const IDLE_ROUNDS: u32 = 64;
+/// After this many requests, the descriptors are checked again.
+const MAX_REQUESTS_PER_TURN: u32 = 64;
+/// After this many rounds without an event, `poll_event` yields to other tasks.
+const MAX_IDLE_ROUNDS: u32 = 64;
 
-/// What happens at a server.
+/// What a server reports to its application. These are not libqb's event messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A client is there and was told so.
+    /// A client has completed the handshake.
     Accepted {
-        /// Its number, never used again.
+        /// The connection's ID, which is never reused.
         conn: Conn,
-        /// Who it is.
         peer: Peer,
     },
-    /// A request came in.
     Request {
-        /// From this client.
         conn: Conn,
-        /// The message; its channel is `Request`.
+        /// Its channel is always `Request`.
         frame: Frame,
     },
-    /// A connection ended; said once of each that was accepted.
+    /// A connection has closed. This is reported once for each accepted connection.
     Closed {
-        /// The connection.
         conn: Conn,
-        /// Why, for the log.
+        /// The reason, for the log.
         why: String,
     },
-    /// So much waits for the client that sending more may cost the connection.
+    /// The client's send queue has reached its `queue_blocked` limit. Sending much more will
+    /// disconnect it.
     Blocked(Conn),
-    /// Half of that has gone.
+    /// The send queue has drained to half of that limit.
     Writable(Conn),
 }
 
-/// One service and its connections. Lives on a tokio runtime with IO and time.
+/// One service and its connections. It needs a tokio runtime with I/O and time enabled.
 pub struct Server {
     config: ServerConfig,
     rule: Rule,
     listener: UnixListener,
-    /// Its socket file, to be removed at the end.
+    /// The socket file, if there is one. It is removed on drop.
     path: Option<PathBuf>,
     epoll: Epoll,
-    /// A second descriptor of the same set, for the runtime.
-    notice: AsyncFd<OwnedFd>,
+    /// A duplicate of the epoll descriptor, registered with tokio.
+    epoll_readiness: AsyncFd<OwnedFd>,
     handshakes: BTreeMap<u64, Handshake>,
     next_handshake: u64,
-    /// Handshakes that had to make room for newer ones.
+    /// The number of handshakes that were dropped to make room for newer ones.
     dropped_handshakes: u64,
     connections: BTreeMap<Conn, Connection>,
-    /// Bytes that wait for all clients together.
+    /// The total size of the send queues.
     queued_bytes: usize,
     ready: VecDeque<Event>,
-    /// Connections that may have requests, in the order of their turns.
+    /// The connections that may have requests, in the order in which they will be served.
     runnable: VecDeque<Conn>,
-    turn: u32,
-    /// Whose request was handed out last, likely the next to send one, and its length.
-    recent: Option<(Conn, usize)>,
-    spin: Spin,
-    /// Connections that are looked at without being told.
-    calm: Vec<Conn>,
-    /// When they are to be, at the latest.
-    look_again_at: Option<Instant>,
-    /// Connections with events that have not been announced.
-    unannounced: Vec<Conn>,
-    /// Connections whose queue or doorbells wait for room.
+    requests_this_turn: u32,
+    /// The sender and length of the last request. That client is likely to send the next one.
+    last_request: Option<(Conn, usize)>,
+    spin: SpinWait,
+    /// The connections that are polled instead of watched for notifications.
+    polled: Vec<Conn>,
+    /// When `polled` must next be checked.
+    next_poll_at: Option<Instant>,
+    /// The connections that have batched notifications.
+    to_notify: Vec<Conn>,
+    /// The connections with queued messages or outstanding notifications, which are retried on a
+    /// timer.
     stalled: BTreeSet<Conn>,
     retry_at: Option<Instant>,
-    retry_after: Duration,
-    /// The listener rests, as the process has no descriptors left.
+    retry_delay: Duration,
+    /// Set while accepting is paused after an error.
     accept_again_at: Option<Instant>,
     sleep: Pin<Box<Sleep>>,
     stats: ServiceStats,
 }
 
 impl Server {
-    /// Opens the service. What dead servers left in the shared folder is removed
-    /// first. `rule` is asked about each client before anything is made for it.
+    /// Starts listening, after removing the directories that dead servers have left behind. `rule`
+    /// decides on each client before any file is created for it.
     ///
     /// # Errors
-    /// `AddrInUse` if another process serves the name; `AlreadyExists` if
-    /// something that is no socket stands where its socket file belongs.
+    /// `AddrInUse` if another process serves the name, and `AlreadyExists` if the path of the
+    /// socket file exists and is not a socket.
     pub fn listen(config: ServerConfig, rule: Rule) -> io::Result<Self> {
-        match directory::reap(&config.shared_folder) {
+        match directory::reap(&config.shm_root) {
             Ok(0) => {}
             Ok(count) => tracing::info!(count, "Removed stale IPC directories"),
             Err(e) => {
-                let directory = config.shared_folder.display();
+                let directory = config.shm_root.display();
                 tracing::warn!("Cannot remove stale IPC directories in {directory}: {e}");
             }
         }
         let address = config.naming.service(&config.service)?;
         let path = config.naming.path(&config.service);
         if let Some(path) = &path {
-            directory::clear_socket(path)?;
+            directory::remove_stale_socket(path)?;
         }
         let listener = UnixListener::bind_addr(&address)?;
         listener.set_nonblocking(true)?;
         syscall::set_pass_credentials(&listener, true)?;
         if let Some(path) = &path {
-            directory::open_socket(path)?;
+            directory::make_socket_accessible(path)?;
         }
-        let (epoll, notice) = poll::open(&listener)?;
-        let spin = Spin::new(config.spin);
+        let (epoll, epoll_readiness) = poll::open(&listener)?;
+        let spin = SpinWait::new(config.spin);
         Ok(Self {
             rule,
             listener,
             path,
             epoll,
-            notice,
+            epoll_readiness,
             handshakes: BTreeMap::new(),
             next_handshake: 0,
             dropped_handshakes: 0,
@@ -158,15 +155,15 @@ impl Server {
             queued_bytes: 0,
             ready: VecDeque::new(),
             runnable: VecDeque::new(),
-            turn: 0,
-            recent: None,
+            requests_this_turn: 0,
+            last_request: None,
             spin,
-            calm: Vec::new(),
-            look_again_at: None,
-            unannounced: Vec::new(),
+            polled: Vec::new(),
+            next_poll_at: None,
+            to_notify: Vec::new(),
             stalled: BTreeSet::new(),
             retry_at: None,
-            retry_after: poll::RETRY_FIRST,
+            retry_delay: poll::MIN_RETRY_DELAY,
             accept_again_at: None,
             sleep: Box::pin(tokio::time::sleep(Duration::ZERO)),
             stats: ServiceStats::default(),
@@ -174,22 +171,22 @@ impl Server {
         })
     }
 
-    /// The next event. Dropping the future loses nothing.
+    /// Waits for the next event. This is cancel-safe.
     pub async fn next_event(&mut self) -> Event {
         std::future::poll_fn(|cx| self.poll_event(cx)).await
     }
 
-    /// The next event, or the promise to wake the task when there is one.
+    /// The polling form of [`Server::next_event`].
     pub fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
-        for _ in 0..IDLE_ROUNDS {
+        for _ in 0..MAX_IDLE_ROUNDS {
             if let Some(event) = self.ready.pop_front() {
                 return Poll::Ready(event);
             }
             if self.runnable.is_empty() {
-                self.look_at_calm();
+                self.check_polled();
             }
-            let turn_over = self.turn >= TURN;
-            if !turn_over {
+            let is_turn_over = self.requests_this_turn >= MAX_REQUESTS_PER_TURN;
+            if !is_turn_over {
                 if let Some(event) = self.next_request() {
                     return Poll::Ready(event);
                 }
@@ -198,24 +195,24 @@ impl Server {
                     continue;
                 }
             }
-            self.turn = 0;
+            self.requests_this_turn = 0;
             self.announce();
-            let changed = self.poll_descriptors(cx, turn_over) || !self.runnable.is_empty();
-            // Who is gone may have been found out by announcing something to him.
+            let changed = self.poll_descriptors(cx, is_turn_over) || !self.runnable.is_empty();
+            // Sending notifications may have detected a disconnect, which adds to `ready`.
             if !changed && !self.poll_timers(cx) && self.ready.is_empty() {
                 return Poll::Pending;
             }
         }
-        // Clients keep us busy with nothing: let other tasks have a turn.
+        // Clients keep waking the server without sending requests. Let other tasks run.
         cx.waker().wake_by_ref();
         Poll::Pending
     }
 
-    /// Answers a request.
+    /// Sends or queues a response.
     ///
     /// # Errors
-    /// The message was not taken; after [`SendError::Gone`] and
-    /// [`SendError::Overrun`] the connection is ending and [`Event::Closed`] comes.
+    /// The message was discarded. After [`SendError::Gone`] and [`SendError::Overrun`], the
+    /// connection is closing and [`Event::Closed`] follows.
     pub fn respond(
         &mut self,
         conn: Conn,
@@ -226,7 +223,7 @@ impl Server {
         self.send(conn, Channel::Response, id, error, body)
     }
 
-    /// Sends an event; errors as those of [`Server::respond`].
+    /// Sends or queues an event. The errors are those of [`Server::respond`].
     pub fn send_event(
         &mut self,
         conn: Conn,
@@ -237,8 +234,8 @@ impl Server {
         self.send(conn, Channel::Event, id, error, body)
     }
 
-    /// Sends a frame on its channel; a request counts as a response. Errors as
-    /// those of [`Server::respond`].
+    /// Sends a frame on its channel, where the request channel stands in for the response channel.
+    /// The errors are those of [`Server::respond`].
     pub fn send_frame(&mut self, conn: Conn, frame: &Frame) -> Result<(), SendError> {
         self.send(conn, frame.channel, frame.id, frame.error, &frame.body)
     }
@@ -256,57 +253,60 @@ impl Server {
             return Err(SendError::Gone);
         }
         if channel == Channel::Event {
-            connection.pace.on_event();
+            connection.request_rate.on_event();
         }
-        let was_announced = !connection.is_unannounced();
-        let waited = connection.queued_bytes();
+        let had_no_batch = !connection.has_batched_notifications();
+        let queued_before = connection.queued_bytes();
         match connection.send(channel, id, error, body, &self.config.limits) {
             Ok(pressure) => {
-                self.queued_bytes += connection.queued_bytes() - waited;
-                if was_announced && connection.is_unannounced() {
-                    self.unannounced.push(conn);
+                self.queued_bytes += connection.queued_bytes() - queued_before;
+                if had_no_batch && connection.has_batched_notifications() {
+                    self.to_notify.push(conn);
                 }
-                self.note(conn, pressure);
+                self.report_pressure(conn, pressure);
                 self.watch_stalled(conn);
-                self.drop_the_deafest();
+                self.enforce_total_queue_limit();
                 Ok(())
             }
             Err(SendError::TooLong) => Err(SendError::TooLong),
             Err(SendError::Overrun) => {
-                self.overrun(conn);
+                self.disconnect_slow_reader(conn);
                 Err(SendError::Overrun)
             }
             Err(SendError::Gone) => {
-                self.end(conn, "the client exited or corrupted its IPC buffers".into());
+                self.disconnect(conn, "the client exited or corrupted its IPC buffers".into());
                 Err(SendError::Gone)
             }
         }
     }
 
-    /// Announces the events that were sent since the last time: many of them by
-    /// one system call, and the client is woken once. Whoever does not call
-    /// [`Server::poll_event`] soon after sending calls this.
+    /// Sends the notifications of the events since the last call. Batching them saves system calls,
+    /// and wakes each client only once. A caller that does not call [`Server::poll_event`] soon
+    /// after sending must call this.
+    #[deprecated = "later:announce=flush_notifications"]
     pub fn announce(&mut self) {
-        while let Some(conn) = self.unannounced.pop() {
+        while let Some(conn) = self.to_notify.pop() {
             let Some(connection) = self.connections.get_mut(&conn) else { continue };
-            let owed = connection.owes_bells();
-            let rung = connection.ring_bells();
-            let changed = owed != connection.owes_bells();
-            match rung {
+            let had_outstanding = connection.has_outstanding_notifications();
+            let result = connection.send_notifications();
+            let changed = had_outstanding != connection.has_outstanding_notifications();
+            match result {
                 Ok(()) => {
                     if changed {
                         self.update_interest(conn);
                     }
                     self.watch_stalled(conn);
                 }
-                Err(_) => self.end(conn, "the client exited or corrupted its IPC buffers".into()),
+                Err(_) => {
+                    self.disconnect(conn, "the client exited or corrupted its IPC buffers".into())
+                }
             }
         }
     }
 
-    /// Tells a client whether its requests are served: 0 yes; 1 no, and ordinary
-    /// clients get `EAGAIN`; 2 no, and so do those that raised their limit.
-    /// While it is not 0 nothing is taken from the client. More than 2 counts as 2.
+    /// Sets a client's flow control level. At 0 its requests are served, and at any other level
+    /// none are read. At level 1, every client gets `EAGAIN` when it sends. At level 2, only a
+    /// client that has raised its maximum level to 2 does. Higher values count as 2.
     pub fn set_flow_control(&mut self, conn: Conn, level: u8) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         connection.set_flow_control(level.min(2));
@@ -316,34 +316,31 @@ impl Server {
         }
     }
 
-    /// Ends a connection after what is queued on it has been sent, or could not
-    /// be within [`Limits::linger_time`]. [`Event::Closed`] follows with `why`.
+    /// Closes a connection once its queued messages have been sent, or after
+    /// [`Limits::linger_timeout`]. [`Event::Closed`] then follows with `why`.
     pub fn close(&mut self, conn: Conn, why: impl Into<String>) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         if connection.closing.is_some() {
             return;
         }
-        // What cannot be announced shows when the connection ends.
-        let _ = connection.ring_bells();
-        if !connection.has_queue() && !connection.owes_bells() {
-            return self.end(conn, why.into());
+        // An error can be ignored, because the connection is closing anyway.
+        let _ = connection.send_notifications();
+        if !connection.has_queue() && !connection.has_outstanding_notifications() {
+            return self.disconnect(conn, why.into());
         }
-        let until = Instant::now() + self.config.limits.linger_time;
+        let until = Instant::now() + self.config.limits.linger_timeout;
         connection.closing = Some((why.into(), until));
         self.update_interest(conn);
     }
 
-    /// The counters of a connection.
     pub fn connection_stats(&self, conn: Conn) -> Option<ConnectionStats> {
         self.connections.get(&conn).map(Connection::stats)
     }
 
-    /// The counters of the service.
     pub fn stats(&self) -> ServiceStats {
         ServiceStats { active_connections: self.connections.len() as u64, ..self.stats }
     }
 
-    /// Who is at the other end of a connection.
     pub fn peer(&self, conn: Conn) -> Option<&Peer> {
         self.connections.get(&conn).map(|c| &c.peer)
     }
@@ -353,7 +350,6 @@ impl Server {
         self.connections.keys().copied()
     }
 
-    /// The service's name.
     pub fn service(&self) -> &str {
         &self.config.service
     }
@@ -368,14 +364,14 @@ impl Server {
             match connection.take() {
                 Taken::Nothing => {}
                 Taken::End(why) => {
-                    self.end(conn, why);
+                    self.disconnect(conn, why);
                     return self.ready.pop_front();
                 }
                 Taken::Request(frame) => {
                     connection.runnable = true;
                     self.runnable.push_back(conn);
-                    self.recent = Some((conn, frame.body.len()));
-                    self.turn += 1;
+                    self.last_request = Some((conn, frame.body.len()));
+                    self.requests_this_turn += 1;
                     return Some(Event::Request { conn, frame });
                 }
             }
@@ -383,9 +379,10 @@ impl Server {
         None
     }
 
-    /// After a request was served the same client often sends the next at once.
+    /// Busy-waits briefly for the client that was served last, because it often sends its next
+    /// request immediately. Returns whether it has.
     fn spin_for_request(&mut self) -> bool {
-        let Some((conn, len)) = self.recent.take() else { return false };
+        let Some((conn, len)) = self.last_request.take() else { return false };
         let Some(connection) = self.connections.get(&conn) else { return false };
         if !connection.is_served() || !self.spin.until(len, || connection.channels.ready()) {
             return false;
@@ -402,25 +399,26 @@ impl Server {
         }
     }
 
-    fn note(&mut self, conn: Conn, pressure: Pressure) {
+    fn report_pressure(&mut self, conn: Conn, pressure: PressureChange) {
         match pressure {
-            Pressure::Same => {}
-            Pressure::Blocked => self.ready.push_back(Event::Blocked(conn)),
-            Pressure::Writable => self.ready.push_back(Event::Writable(conn)),
+            PressureChange::Unchanged => {}
+            PressureChange::Blocked => self.ready.push_back(Event::Blocked(conn)),
+            PressureChange::Writable => self.ready.push_back(Event::Writable(conn)),
         }
     }
 
-    /// Many clients that do not read must not take all memory.
-    fn drop_the_deafest(&mut self) {
+    /// Disconnects the clients with the largest queues, so that many clients that do not read
+    /// cannot exhaust memory together.
+    fn enforce_total_queue_limit(&mut self) {
         while self.queued_bytes > self.config.limits.queue_bytes_of_all {
-            let waiting = self.connections.values().max_by_key(|c| c.queued_bytes());
-            let Some(deafest) = waiting.map(|connection| connection.conn) else { return };
-            self.overrun(deafest);
+            let largest = self.connections.values().max_by_key(|c| c.queued_bytes());
+            let Some(conn) = largest.map(|connection| connection.conn) else { return };
+            self.disconnect_slow_reader(conn);
         }
     }
 
-    /// The one log line about a client that does not read.
-    fn overrun(&mut self, conn: Conn) {
+    /// Disconnects a client that does not read its messages, with one warning.
+    fn disconnect_slow_reader(&mut self, conn: Conn) {
         let Some(connection) = self.connections.get(&conn) else { return };
         let (credentials, queued) = (connection.peer.credentials, connection.stats().queued);
         let Limits { queue_messages, queue_bytes, queue_bytes_of_all, .. } = self.config.limits;
@@ -435,15 +433,15 @@ impl Server {
             credentials.pid,
             self.config.service,
         );
-        self.end(conn, "the client is not reading its messages".into());
+        self.disconnect(conn, "the client is not reading its messages".into());
     }
 
-    /// Removes a connection at once.
-    fn end(&mut self, conn: Conn, why: String) {
+    /// Removes a connection immediately, and discards its send queue.
+    fn disconnect(&mut self, conn: Conn, why: String) {
         let Some(mut connection) = self.connections.remove(&conn) else { return };
         self.queued_bytes -= connection.queued_bytes();
-        // The client still gets what is in its channels, and the doorbells for it.
-        let _ = connection.ring_bells();
+        // The client can still read the messages in its channels, and needs their notifications.
+        let _ = connection.send_notifications();
         connection.channels.release();
         let _ = connection.stream.shutdown(std::net::Shutdown::Both);
         self.stalled.remove(&conn);
@@ -455,7 +453,7 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         for connection in self.connections.values_mut() {
-            let _ = connection.ring_bells();
+            let _ = connection.send_notifications();
             connection.channels.release();
         }
         if let Some(path) = &self.path {

@@ -1,4 +1,5 @@
-//! Waiting: the epoll set, and the timers for what no descriptor announces.
+//! The server's epoll set, and its timers for conditions that no descriptor signals, such as free
+//! space in a ring buffer.
 
 use std::future::Future;
 use std::io::{self, Read};
@@ -15,23 +16,23 @@ use super::Server;
 use crate::ring::Broken;
 use crate::syscall;
 
-/// The first wait before a full channel is tried again; then twice as long each time.
-pub(super) const RETRY_FIRST: Duration = Duration::from_millis(1);
-const RETRY_LAST: Duration = Duration::from_millis(32);
-const BATCH: usize = 64;
-/// Doorbells read at once; reading them as they come keeps clients from waiting.
-pub(super) const BELLS_READ: usize = 512;
+/// The first delay before a full channel is retried. It doubles with each failed attempt.
+pub(super) const MIN_RETRY_DELAY: Duration = Duration::from_millis(1);
+const MAX_RETRY_DELAY: Duration = Duration::from_millis(32);
+const MAX_EPOLL_EVENTS: usize = 64;
+/// Notifications are read in bulk as they arrive, so that clients do not block on the socket.
+pub(super) const MAX_NOTIFICATIONS_PER_READ: usize = 512;
 
-/// What a descriptor in the set stands for.
+/// Identifies a descriptor in the epoll set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Token {
+pub(super) enum EpollToken {
     Listener,
     Handshake(u64),
     Stream(Conn),
     Requests(Conn),
 }
 
-impl Token {
+impl EpollToken {
     fn pack(self) -> u64 {
         match self {
             Self::Listener => 0,
@@ -51,16 +52,16 @@ impl Token {
     }
 }
 
-/// A set with the listener in it, and the descriptor for the runtime.
+/// Creates an epoll set that contains the listener, and a duplicate descriptor for tokio.
 pub(super) fn open(listener: &UnixListener) -> io::Result<(Epoll, AsyncFd<OwnedFd>)> {
     let epoll = Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?;
-    epoll.add(listener, EpollEvent::new(EpollFlags::EPOLLIN, Token::Listener.pack()))?;
-    let notice = syscall::readable(epoll.0.try_clone()?)?;
-    Ok((epoll, notice))
+    epoll.add(listener, EpollEvent::new(EpollFlags::EPOLLIN, EpollToken::Listener.pack()))?;
+    let epoll_readiness = syscall::readable(epoll.0.try_clone()?)?;
+    Ok((epoll, epoll_readiness))
 }
 
 impl Server {
-    pub(super) fn watch(&self, fd: impl AsFd, token: Token) -> io::Result<()> {
+    pub(super) fn watch(&self, fd: impl AsFd, token: EpollToken) -> io::Result<()> {
         Ok(self.epoll.add(fd, EpollEvent::new(EpollFlags::EPOLLIN, token.pack()))?)
     }
 
@@ -68,47 +69,47 @@ impl Server {
         let _ = self.epoll.delete(fd);
     }
 
-    /// Makes the set wait for what a connection is about now.
+    /// Updates the epoll events of a connection to match its state.
     pub(super) fn update_interest(&self, conn: Conn) {
         let Some(connection) = self.connections.get(&conn) else { return };
         let epoll = &self.epoll;
         let mut stream = EpollFlags::empty();
-        stream.set(EpollFlags::EPOLLIN, !connection.pace.is_calm);
-        stream.set(EpollFlags::EPOLLOUT, connection.owes_bells());
-        let mut event = EpollEvent::new(stream, Token::Stream(conn).pack());
+        stream.set(EpollFlags::EPOLLIN, !connection.request_rate.is_polled);
+        stream.set(EpollFlags::EPOLLOUT, connection.has_outstanding_notifications());
+        let mut event = EpollEvent::new(stream, EpollToken::Stream(conn).pack());
         let _ = epoll.modify(&connection.stream, &mut event);
         if let Some(socket) = connection.channels.request_socket() {
             let mut requests = EpollFlags::empty();
             requests.set(EpollFlags::EPOLLIN, connection.is_served());
-            let mut event = EpollEvent::new(requests, Token::Requests(conn).pack());
+            let mut event = EpollEvent::new(requests, EpollToken::Requests(conn).pack());
             let _ = epoll.modify(socket, &mut event);
         }
     }
 
-    /// Sees to it that a connection that could not send all is tried again.
+    /// Schedules a retry if the connection has queued messages or outstanding notifications.
     pub(super) fn watch_stalled(&mut self, conn: Conn) {
         let Some(connection) = self.connections.get(&conn) else { return };
-        let owes_bells = connection.owes_bells();
-        if !owes_bells && !connection.has_queue() {
+        let has_outstanding_notifications = connection.has_outstanding_notifications();
+        if !has_outstanding_notifications && !connection.has_queue() {
             return;
         }
         if self.stalled.insert(conn) {
-            self.retry_after = RETRY_FIRST;
-            self.retry_at = Some(Instant::now() + RETRY_FIRST);
-            if owes_bells {
+            self.retry_delay = MIN_RETRY_DELAY;
+            self.retry_at = Some(Instant::now() + MIN_RETRY_DELAY);
+            if has_outstanding_notifications {
                 self.update_interest(conn);
             }
         }
     }
 
-    /// Handles what descriptors have to say; with `look`, also if the runtime has
-    /// not been told yet that there is something. `true` if anything may have
-    /// changed; `false` once the runtime will wake the task.
-    pub(super) fn poll_descriptors(&mut self, cx: &mut Context<'_>, look: bool) -> bool {
-        if self.notice.poll_read_ready(cx).is_pending() && !look {
+    /// Handles the descriptors that are ready. With `force`, it checks them even if tokio has not
+    /// reported readiness yet. Returns true if anything may have changed, and false once the task
+    /// is registered for a wake-up.
+    pub(super) fn poll_descriptors(&mut self, cx: &mut Context<'_>, force: bool) -> bool {
+        if self.epoll_readiness.poll_read_ready(cx).is_pending() && !force {
             return false;
         }
-        let mut events = [EpollEvent::empty(); BATCH];
+        let mut events = [EpollEvent::empty(); MAX_EPOLL_EVENTS];
         let count = match self.epoll.wait(&mut events, EpollTimeout::ZERO) {
             Ok(0) | Err(nix::Error::EINTR) => 0,
             Ok(count) => count,
@@ -118,12 +119,12 @@ impl Server {
             }
         };
         for event in &events[..count] {
-            self.handle(Token::unpack(event.data()), event.events());
+            self.handle(EpollToken::unpack(event.data()), event.events());
         }
         if count > 0 {
             return true;
         }
-        match self.notice.poll_read_ready(cx) {
+        match self.epoll_readiness.poll_read_ready(cx) {
             Poll::Ready(Ok(mut guard)) => {
                 guard.clear_ready();
                 true
@@ -132,56 +133,57 @@ impl Server {
         }
     }
 
-    fn handle(&mut self, token: Token, flags: EpollFlags) {
+    fn handle(&mut self, token: EpollToken, flags: EpollFlags) {
         match token {
-            Token::Listener => self.accept_clients(),
-            Token::Handshake(number) => self.advance_handshake(number),
-            Token::Requests(conn) => self.make_runnable(conn),
-            Token::Stream(conn) => self.handle_stream(conn, flags),
+            EpollToken::Listener => self.accept_clients(),
+            EpollToken::Handshake(number) => self.advance_handshake(number),
+            EpollToken::Requests(conn) => self.make_runnable(conn),
+            EpollToken::Stream(conn) => self.handle_stream(conn, flags),
         }
     }
 
     fn handle_stream(&mut self, conn: Conn, flags: EpollFlags) {
         if flags.contains(EpollFlags::EPOLLOUT) {
             self.retry(conn);
-            // A later message may have sent the doorbells that were owed. The stream would then
-            // report that it is writable for ever.
+            // A later message may already have sent the outstanding notifications. Without this
+            // update, epoll would keep reporting that the stream is writable.
             self.update_interest(conn);
         }
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         if !flags.intersects(EpollFlags::EPOLLIN | EpollFlags::EPOLLHUP | EpollFlags::EPOLLERR) {
             return;
         }
-        let mut bells = [0; BELLS_READ];
-        match (&connection.stream).read(&mut bells) {
-            Ok(0) => self.end_after_requests(conn),
-            // Bytes mean nothing without rings, where they may still announce an end.
-            Ok(bells) if connection.channels.has_doorbell() => {
+        let mut buffer = [0; MAX_NOTIFICATIONS_PER_READ];
+        match (&connection.stream).read(&mut buffer) {
+            Ok(0) => self.on_hangup(conn),
+            // Only SHM uses notifications. Over SOCKET, the stream is read only to detect a hangup.
+            Ok(count) if connection.channels.uses_notifications() => {
                 if !connection.channels.ready() {
                     connection.stats.recv_retries += u64::from(!connection.runnable);
                 }
                 self.make_runnable(conn);
-                self.rung(conn, bells);
+                self.on_notifications(conn, count);
             }
             Ok(_) => {}
             Err(e) if matches!(e.raw_os_error(), Some(libc::EAGAIN | libc::EINTR)) => {}
-            Err(e) => self.end(conn, format!("the client is gone: {e}")),
+            Err(e) => self.disconnect(conn, format!("the client is gone: {e}")),
         }
     }
 
-    /// The client hung up; what it had sent before is still served.
-    fn end_after_requests(&mut self, conn: Conn) {
-        let mut left = Vec::new();
+    /// Disconnects a client that has hung up, after delivering up to one turn of the requests that
+    /// it had already sent.
+    fn on_hangup(&mut self, conn: Conn) {
+        let mut requests = Vec::new();
         let Some(connection) = self.connections.get_mut(&conn) else { return };
-        while connection.is_served() && left.len() < super::TURN as usize {
+        while connection.is_served() && requests.len() < super::MAX_REQUESTS_PER_TURN as usize {
             let super::Taken::Request(frame) = connection.take() else { break };
-            left.push(super::Event::Request { conn, frame });
+            requests.push(super::Event::Request { conn, frame });
         }
-        self.ready.extend(left);
-        self.end(conn, "the client closed the connection".into());
+        self.ready.extend(requests);
+        self.disconnect(conn, "the client closed the connection".into());
     }
 
-    /// Waits for the earliest deadline. `true` if one has passed and was handled.
+    /// Polls the timer for the earliest deadline. Returns whether it has expired and was handled.
     pub(super) fn poll_timers(&mut self, cx: &mut Context<'_>) -> bool {
         let Some(at) = self.next_deadline() else { return false };
         self.sleep.as_mut().reset(at.into());
@@ -192,8 +194,8 @@ impl Server {
         self.expire_handshakes(now);
         if self.accept_again_at.is_some_and(|at| at <= now) {
             self.accept_again_at = None;
-            if self.watch(&self.listener, Token::Listener).is_err() {
-                self.accept_again_at = Some(now + RETRY_LAST);
+            if self.watch(&self.listener, EpollToken::Listener).is_err() {
+                self.accept_again_at = Some(now + MAX_RETRY_DELAY);
             }
         }
         if self.retry_at.is_some_and(|at| at <= now) {
@@ -204,7 +206,7 @@ impl Server {
 
     fn next_deadline(&self) -> Option<Instant> {
         let handshake = self.handshakes.values().next().map(|h| h.deadline);
-        let all = [handshake, self.retry_at, self.accept_again_at, self.look_again_at];
+        let all = [handshake, self.retry_at, self.accept_again_at, self.next_poll_at];
         all.into_iter().flatten().min()
     }
 
@@ -217,58 +219,62 @@ impl Server {
             if let Some((why, until)) = closing
                 && until <= now
             {
-                self.end(conn, format!("{why} (the client did not read its remaining messages)"));
+                self.disconnect(
+                    conn,
+                    format!("{why} (the client did not read its remaining messages)"),
+                );
             }
         }
-        self.retry_after =
-            if progress { RETRY_FIRST } else { (self.retry_after * 2).min(RETRY_LAST) };
+        self.retry_delay =
+            if progress { MIN_RETRY_DELAY } else { (self.retry_delay * 2).min(MAX_RETRY_DELAY) };
         if !self.stalled.is_empty() {
-            self.retry_at = Some(now + self.retry_after);
+            self.retry_at = Some(now + self.retry_delay);
         }
     }
 
-    /// Sends what waits for a client. Says whether anything went.
+    /// Sends a client's outstanding notifications and queued messages. Returns whether any message
+    /// left the queue.
     fn retry(&mut self, conn: Conn) -> bool {
         let Some(connection) = self.connections.get_mut(&conn) else {
             self.stalled.remove(&conn);
             return false;
         };
-        let owed = connection.owes_bells();
-        let waited = connection.queued_bytes();
-        let rung = connection.ring_bells().map_err(|e| Broken(e.to_string()));
-        let flushed = rung.and_then(|()| connection.flush(&self.config.limits));
-        self.queued_bytes -= waited - connection.queued_bytes();
+        let had_outstanding = connection.has_outstanding_notifications();
+        let queued_before = connection.queued_bytes();
+        let result = connection.send_notifications().map_err(|e| Broken(e.to_string()));
+        let flushed = result.and_then(|()| connection.flush(&self.config.limits));
+        self.queued_bytes -= queued_before - connection.queued_bytes();
         match flushed {
             Err(Broken(what)) => {
-                self.end(conn, format!("the client is gone: {what}"));
+                self.disconnect(conn, format!("the client is gone: {what}"));
                 false
             }
             Ok((progress, pressure)) => {
-                if connection.is_unannounced() {
-                    self.unannounced.push(conn);
+                if connection.has_batched_notifications() {
+                    self.to_notify.push(conn);
                 }
-                self.settle(conn, owed);
-                self.note(conn, pressure);
+                self.after_flush(conn, had_outstanding);
+                self.report_pressure(conn, pressure);
                 progress
             }
         }
     }
 
-    /// After sending: a connection with nothing left to send is not stalled, and
-    /// ends if it was closed.
-    fn settle(&mut self, conn: Conn, owed: bool) {
+    /// Removes a connection from `stalled` if it has nothing left to send, and then completes a
+    /// pending close.
+    fn after_flush(&mut self, conn: Conn, had_outstanding: bool) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
-        let owes = connection.owes_bells();
-        let idle = !owes && !connection.has_queue();
+        let has_outstanding = connection.has_outstanding_notifications();
+        let idle = !has_outstanding && !connection.has_queue();
         let ended = if idle { connection.closing.take() } else { None };
-        if owed != owes {
+        if had_outstanding != has_outstanding {
             self.update_interest(conn);
         }
         if idle {
             self.stalled.remove(&conn);
         }
         if let Some((why, _)) = ended {
-            self.end(conn, why);
+            self.disconnect(conn, why);
         }
     }
 }
@@ -280,10 +286,13 @@ mod tests {
     #[test]
     fn tokens_come_back() {
         let conn = Conn((1 << 40) + 5);
-        for token in
-            [Token::Listener, Token::Handshake(7), Token::Stream(conn), Token::Requests(conn)]
-        {
-            assert_eq!(Token::unpack(token.pack()), token);
+        for token in [
+            EpollToken::Listener,
+            EpollToken::Handshake(7),
+            EpollToken::Stream(conn),
+            EpollToken::Requests(conn),
+        ] {
+            assert_eq!(EpollToken::unpack(token.pack()), token);
         }
     }
 }

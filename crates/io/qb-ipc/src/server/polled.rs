@@ -1,6 +1,8 @@
-//! Clients that send so much that their doorbells would do nothing but wake us:
-//! they are looked at whenever the loop comes by, at the latest after
-//! [`super::ServerConfig::patience`], and their doorbells are not waited for.
+//! Polls the ring buffers of busy clients, instead of waking up for each of their notifications.
+//!
+//! After a burst of requests, a client's stream socket is no longer watched for input. Its request
+//! channel is checked whenever the event loop runs, and at least once in each
+//! [`super::ServerConfig::poll_interval`], until the client is idle again.
 
 use std::time::{Duration, Instant};
 
@@ -9,91 +11,95 @@ use sansio::edge::Conn;
 use super::Server;
 use super::connection::Connection;
 
-/// Requests within [`BURST_TIME`] that make a client one of those.
-const BURST: usize = 8;
-const BURST_TIME: Duration = Duration::from_millis(1);
+/// A client is polled after this many requests within [`BURST_WINDOW`].
+const BURST_REQUESTS: usize = 8;
+const BURST_WINDOW: Duration = Duration::from_millis(1);
 
-/// What is remembered of a client's pace.
+/// Detects the bursts of one client.
 #[derive(Debug, Default)]
-pub(super) struct Pace {
-    /// Whether its doorbells are not waited for.
-    pub(super) is_calm: bool,
-    /// When its latest requests came.
-    last: Option<Instant>,
-    burst_began: Option<Instant>,
-    burst: usize,
+pub(super) struct RequestRate {
+    /// Whether the server polls this client and ignores its notifications.
+    pub(super) is_polled: bool,
+    last_request_at: Option<Instant>,
+    burst_started_at: Option<Instant>,
+    burst_requests: usize,
 }
 
-impl Pace {
+impl RequestRate {
     /// A client that gets an event after each request may be waiting for it, and polling would
     /// delay its next request. Only requests with no event between them make a burst.
     pub(super) fn on_event(&mut self) {
-        self.burst = 0;
+        self.burst_requests = 0;
     }
 
-    /// Notices requests; whether there are many.
-    fn is_fast(&mut self, requests: usize, now: Instant) -> bool {
-        self.last = Some(now);
-        match self.burst_began {
-            Some(began) if now - began <= BURST_TIME => self.burst += requests,
-            _ => (self.burst_began, self.burst) = (Some(now), requests),
+    /// Counts `requests`, and returns whether they complete a burst.
+    fn record_requests(&mut self, requests: usize, now: Instant) -> bool {
+        self.last_request_at = Some(now);
+        match self.burst_started_at {
+            Some(started_at) if now - started_at <= BURST_WINDOW => self.burst_requests += requests,
+            _ => (self.burst_started_at, self.burst_requests) = (Some(now), requests),
         }
-        self.burst >= BURST
+        self.burst_requests >= BURST_REQUESTS
     }
 }
 
 impl Server {
-    /// When [`Server::poll_event`] is best called though nothing wakes its caller:
-    /// timers of the runtime, by which it is woken else, are coarser.
+    /// When the caller should next call [`Server::poll_event`] even without a wake-up. The server
+    /// also arms a tokio timer for this, but that is less precise.
+    #[deprecated = "later:look_again_in=next_poll_in"]
     pub fn look_again_in(&self) -> Option<Duration> {
-        (!self.calm.is_empty()).then_some(self.config.patience)
+        (!self.polled.is_empty()).then_some(self.config.patience)
     }
 
-    /// Doorbells have come; so many at once that they need not wake us any more?
-    pub(super) fn rung(&mut self, conn: Conn, bells: usize) {
-        let patience = self.config.patience;
+    /// Starts polling a client if these notifications complete a burst.
+    pub(super) fn on_notifications(&mut self, conn: Conn, count: usize) {
+        let interval = self.config.patience;
         let Some(connection) = self.connections.get_mut(&conn) else { return };
-        if patience.is_zero() || !connection.pace.is_fast(bells, Instant::now()) {
+        if interval.is_zero() || !connection.request_rate.record_requests(count, Instant::now()) {
             return;
         }
-        if !std::mem::replace(&mut connection.pace.is_calm, true) {
-            self.calm.push(conn);
-            self.look_again_at = Some(Instant::now() + patience);
+        if !std::mem::replace(&mut connection.request_rate.is_polled, true) {
+            self.polled.push(conn);
+            self.next_poll_at = Some(Instant::now() + interval);
             self.update_interest(conn);
         }
     }
 
-    /// Makes those runnable that have sent something; who has not for a while is
-    /// waited for again.
-    pub(super) fn look_at_calm(&mut self) {
-        if self.calm.is_empty() {
+    /// Makes the polled connections that have requests runnable. A client that has been idle for
+    /// two intervals goes back to notifications.
+    pub(super) fn check_polled(&mut self) {
+        if self.polled.is_empty() {
             return;
         }
         let now = Instant::now();
-        for conn in std::mem::take(&mut self.calm) {
+        for conn in std::mem::take(&mut self.polled) {
             let Some(connection) = self.connections.get_mut(&conn) else { continue };
             if connection.is_served() && connection.channels.ready() {
-                connection.pace.last = Some(now);
-                connection.drain_bells();
-                self.calm.push(conn);
+                connection.request_rate.last_request_at = Some(now);
+                connection.drain_notifications();
+                self.polled.push(conn);
                 self.make_runnable(conn);
-            } else if connection.pace.last.is_some_and(|at| now - at <= 2 * self.config.patience) {
-                self.calm.push(conn);
+            } else if connection
+                .request_rate
+                .last_request_at
+                .is_some_and(|at| now - at <= 2 * self.config.patience)
+            {
+                self.polled.push(conn);
             } else {
-                connection.pace = Pace::default();
+                connection.request_rate = RequestRate::default();
                 self.update_interest(conn);
             }
         }
-        self.look_again_at = (!self.calm.is_empty()).then(|| now + self.config.patience);
+        self.next_poll_at = (!self.polled.is_empty()).then(|| now + self.config.patience);
     }
 }
 
 impl Connection {
-    /// Takes what the client has rung, so that it can go on ringing. An end of
-    /// the stream is told by the set, which cannot be kept from it.
-    fn drain_bells(&self) {
-        let mut bells = [0; super::poll::BELLS_READ];
-        let _ = std::io::Read::read(&mut &self.stream, &mut bells);
+    /// Discards the client's notifications, so that its stream socket does not fill up. A hangup
+    /// need not be detected here, because epoll always reports it.
+    fn drain_notifications(&self) {
+        let mut count = [0; super::poll::MAX_NOTIFICATIONS_PER_READ];
+        let _ = std::io::Read::read(&mut &self.stream, &mut count);
     }
 }
 
@@ -103,21 +109,21 @@ mod tests {
 
     #[test]
     fn a_client_that_waits_for_each_event_makes_no_burst() {
-        let (mut pace, now) = (Pace::default(), Instant::now());
+        let (mut request_rate, now) = (RequestRate::default(), Instant::now());
         for _ in 0..100 {
-            assert!(!pace.is_fast(1, now));
-            pace.on_event();
+            assert!(!request_rate.record_requests(1, now));
+            request_rate.on_event();
         }
     }
 
     #[test]
     fn many_requests_in_a_short_time_are_a_burst() {
-        let (mut pace, start) = (Pace::default(), Instant::now());
+        let (mut request_rate, start) = (RequestRate::default(), Instant::now());
         let at = |us: u64| start + Duration::from_micros(us);
-        assert!((0..7).all(|n| !pace.is_fast(1, at(n * 100))));
-        assert!(pace.is_fast(1, at(700)));
-        let mut slow = Pace::default();
-        assert!((0..100).all(|n| !slow.is_fast(1, at(n * 200))));
-        assert!(slow.is_fast(20, at(30_000)));
+        assert!((0..7).all(|n| !request_rate.record_requests(1, at(n * 100))));
+        assert!(request_rate.record_requests(1, at(700)));
+        let mut slow = RequestRate::default();
+        assert!((0..100).all(|n| !slow.record_requests(1, at(n * 200))));
+        assert!(slow.record_requests(20, at(30_000)));
     }
 }

@@ -1,7 +1,7 @@
-//! The three channels of a connection, in both forms and on both sides.
+//! The three channels of a connection, for both transports and both sides.
 //!
-//! Nothing here waits: what cannot be done now is said to the caller, who owns
-//! queues, timers and the stream socket with its doorbells.
+//! Nothing in this module blocks. The caller owns the queues, the timers, and the stream socket
+//! with its notifications.
 
 mod shm;
 mod socket;
@@ -11,7 +11,7 @@ use std::path::Path;
 
 use sansio::edge::{Channel, Credentials};
 
-use crate::access::Grant;
+use crate::access::FileAccess;
 use crate::directory::Directory;
 use crate::error::Error;
 use crate::message::{self, ConnectionResponse, RESPONSE_HEADER_SIZE, ResponseHeader};
@@ -22,12 +22,12 @@ use socket::{SocketClient, SocketServer};
 
 pub(crate) use shm::ShmClient;
 
-/// How a service's messages travel.
+/// libqb's connection type.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Transport {
-    /// Datagram sockets: libqb's type SOCKET.
+    /// Datagram sockets (`QB_IPC_SOCKET`).
     Socket,
-    /// Ring buffers in shared memory: libqb's type SHM, its default.
+    /// Ring buffers in shared memory (`QB_IPC_SHM`), which is libqb's default.
     #[default]
     Shm,
 }
@@ -41,24 +41,22 @@ impl Transport {
     }
 }
 
-/// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Sent {
-    /// It is on its way.
-    Yes,
-    /// There is no room now.
+pub(crate) enum SendOutcome {
+    Sent,
+    /// The channel has no room at the moment.
     Full,
-    /// The kernel takes no message of this length.
+    /// The kernel does not accept a datagram of this length.
     TooLong,
 }
 
-/// What is needed to make the channels of an accepted connection.
-pub(crate) struct Opening<'a> {
+/// The parameters for creating the channels of an accepted connection.
+pub(crate) struct ChannelSetup<'a> {
     pub(crate) service: &'a str,
     pub(crate) max_msg_size: u32,
-    /// The user that the kernel will name as the sender of datagrams.
+    /// The user ID that the kernel will report for the client's datagrams.
     pub(crate) sender_uid: u32,
-    pub(crate) grant: &'a Grant,
+    pub(crate) access: &'a FileAccess,
     pub(crate) directory: &'a Directory,
 }
 
@@ -69,27 +67,27 @@ pub(crate) enum ServerChannels {
 }
 
 impl ServerChannels {
-    /// Makes the files and sockets, and the response that names them.
+    /// Creates the files and sockets, and the connection response that names them.
     pub(crate) fn create(
         transport: Transport,
-        opening: &Opening<'_>,
+        setup: &ChannelSetup<'_>,
     ) -> io::Result<(Self, ConnectionResponse)> {
         let (channels, mut response) = match transport {
             Transport::Shm => {
-                let (channels, response) = ShmServer::create(opening)?;
+                let (channels, response) = ShmServer::create(setup)?;
                 (Self::Shm(channels), response)
             }
             Transport::Socket => {
-                let (channels, response) = SocketServer::create(opening)?;
+                let (channels, response) = SocketServer::create(setup)?;
                 (Self::Socket(channels), response)
             }
         };
         response.kind = transport.kind();
-        response.max_msg_size = opening.max_msg_size;
+        response.max_msg_size = setup.max_msg_size;
         Ok((channels, response))
     }
 
-    /// Whether a request seems to wait; costs no system call.
+    /// Whether shared memory indicates a waiting request. This needs no system call.
     pub(crate) fn ready(&self) -> bool {
         match self {
             Self::Shm(c) => c.request.ready(),
@@ -97,7 +95,7 @@ impl ServerChannels {
         }
     }
 
-    /// Takes the next request, if there is one: its id and its body.
+    /// Receives the ID and body of the next request, if there is one.
     pub(crate) fn try_receive(&mut self, max: u32) -> Result<Option<(i32, Vec<u8>)>, Broken> {
         match self {
             Self::Shm(c) => c.try_receive(max),
@@ -105,20 +103,20 @@ impl ServerChannels {
         }
     }
 
-    /// Puts a response or event on its channel, if there is room.
+    /// Writes a response or event to its channel, if there is room.
     pub(crate) fn try_send(
         &mut self,
         channel: Channel,
         header: &[u8; RESPONSE_HEADER_SIZE],
         body: &[u8],
-    ) -> Result<Sent, Broken> {
+    ) -> Result<SendOutcome, Broken> {
         match self {
             Self::Shm(c) => c.try_send(channel, header, body),
             Self::Socket(c) => c.try_send(channel, header, body),
         }
     }
 
-    /// Tells the client whether to send requests.
+    /// Publishes the flow control level to the client.
     pub(crate) fn set_flow_control(&self, level: u8) {
         match self {
             Self::Shm(c) => c.set_flow_control(level),
@@ -126,7 +124,7 @@ impl ServerChannels {
         }
     }
 
-    /// Events that the client has not read, as it says.
+    /// The number of unread events, according to memory that the client can overwrite.
     pub(crate) fn event_queue_length(&self) -> u32 {
         match self {
             Self::Shm(c) => c.event_queue_length(),
@@ -134,12 +132,12 @@ impl ServerChannels {
         }
     }
 
-    /// Whether requests and events are announced on the stream socket.
-    pub(crate) fn has_doorbell(&self) -> bool {
+    /// Whether requests and events are accompanied by notifications on the stream socket.
+    pub(crate) fn uses_notifications(&self) -> bool {
         matches!(self, Self::Shm(_))
     }
 
-    /// The socket on which requests arrive, where it is not the stream.
+    /// The socket on which requests arrive, if the transport is SOCKET.
     pub(crate) fn request_socket(&self) -> Option<&std::os::unix::net::UnixDatagram> {
         match self {
             Self::Shm(_) => None,
@@ -147,7 +145,7 @@ impl ServerChannels {
         }
     }
 
-    /// Tells the client that the server has left.
+    /// Marks the ring buffers as closed, so that the client stops sending.
     pub(crate) fn release(&self) {
         if let Self::Shm(c) = self {
             c.release();
@@ -162,7 +160,7 @@ pub(crate) enum ClientChannels {
 }
 
 impl ClientChannels {
-    /// Opens what the response names. `root` is where shared files may lie.
+    /// Opens the channels that the response names. Its files must be below `root`.
     pub(crate) fn open(
         response: &ConnectionResponse,
         root: &Path,
@@ -190,7 +188,7 @@ impl ClientChannels {
     }
 
     /// Sends a request, if there is room.
-    pub(crate) fn try_send(&mut self, id: i32, body: &[u8]) -> Result<Sent, Error> {
+    pub(crate) fn try_send(&mut self, id: i32, body: &[u8]) -> Result<SendOutcome, Error> {
         let header = message::request_header(id, body.len());
         match self {
             Self::Shm(c) => c.try_send(&header, body),
@@ -198,7 +196,7 @@ impl ClientChannels {
         }
     }
 
-    /// Whether a message seems to wait; costs no system call.
+    /// Whether shared memory indicates a waiting message. This needs no system call.
     pub(crate) fn ready(&self, channel: Channel) -> bool {
         match self {
             Self::Shm(c) => c.reader(channel).ready(),
@@ -206,8 +204,7 @@ impl ClientChannels {
         }
     }
 
-    /// Takes the next response or event; its body goes to `body`, which is
-    /// cleared first.
+    /// Receives the next response or event, and replaces the content of `body` with its body.
     pub(crate) fn try_receive(
         &mut self,
         channel: Channel,
@@ -221,7 +218,7 @@ impl ClientChannels {
         }
     }
 
-    /// Leaves the connection.
+    /// Marks the ring buffers as closed.
     pub(crate) fn release(&self) {
         if let Self::Shm(c) = self {
             c.release();
@@ -243,8 +240,13 @@ impl ClientChannels {
     }
 }
 
-/// Cuts a body to what the header claims, which lies within what arrived.
-fn cut(claimed: i32, header: usize, arrived: usize, body: &mut Vec<u8>) -> Result<(), Broken> {
+/// Truncates a body to the size that its header claims, which must not exceed what arrived.
+fn trim_to_declared_size(
+    claimed: i32,
+    header: usize,
+    arrived: usize,
+    body: &mut Vec<u8>,
+) -> Result<(), Broken> {
     match usize::try_from(claimed) {
         Ok(size) if (header..=arrived).contains(&size) => {
             body.truncate(size - header);

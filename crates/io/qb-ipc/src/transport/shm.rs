@@ -1,4 +1,4 @@
-//! Type SHM: three rings of two files each.
+//! The SHM transport: three ring buffers, each with a header file and a data file.
 
 use std::fs::File;
 use std::io;
@@ -10,11 +10,11 @@ use std::sync::atomic::Ordering;
 
 use sansio::edge::{Channel, Credentials};
 
-use super::{Opening, Sent, cut};
+use super::{ChannelSetup, SendOutcome, trim_to_declared_size};
 use crate::chunk;
 use crate::directory::{self, PREFIX};
 use crate::error::Error;
-use crate::memory::{self, Region};
+use crate::memory::{self, MappedRegion};
 use crate::message::{
     self, ConnectionResponse, REQUEST_HEADER_SIZE, RESPONSE_HEADER_SIZE, ResponseHeader,
 };
@@ -22,7 +22,7 @@ use crate::ring::{Broken, HEADER_FILE_MIN, HEADER_FILE_SIZE, Ring, RingReader, R
 
 const CHANNELS: [&str; 3] = ["request", "response", "event"];
 
-/// The server's ends of the rings.
+/// The server's ends of the ring buffers.
 pub(crate) struct ShmServer {
     pub(super) request: RingReader,
     response: RingWriter,
@@ -30,19 +30,19 @@ pub(crate) struct ShmServer {
 }
 
 impl ShmServer {
-    pub(super) fn create(opening: &Opening<'_>) -> io::Result<(Self, ConnectionResponse)> {
-        let data_size = chunk::data_size(opening.max_msg_size, memory::page_size());
-        let stem = |channel: &str| format!("{PREFIX}-{channel}-{}", opening.service);
+    pub(super) fn create(setup: &ChannelSetup<'_>) -> io::Result<(Self, ConnectionResponse)> {
+        let data_size = chunk::data_size(setup.max_msg_size, memory::page_size());
+        let stem = |channel: &str| format!("{PREFIX}-{channel}-{}", setup.service);
         let mut files = Vec::new();
         for channel in CHANNELS {
             for (suffix, len) in [("header", HEADER_FILE_SIZE), ("data", data_size)] {
                 let name = format!("{}-{suffix}", stem(channel));
-                files.push((opening.directory.file(&name, len, opening.grant)?, len));
+                files.push((setup.directory.create_file(&name, len, setup.access)?, len));
             }
         }
-        let folder = opening.directory.base();
-        let folder = folder.trim_end_matches(PREFIX);
-        let names = CHANNELS.map(|channel| format!("{folder}{}", stem(channel)));
+        let directory = setup.directory.base();
+        let directory = directory.trim_end_matches(PREFIX);
+        let names = CHANNELS.map(|channel| format!("{directory}{}", stem(channel)));
         let [request, response, event] = map(&files, data_size)?;
         for (ring, name) in [&request, &response, &event].into_iter().zip(&names) {
             ring.initialise(&format!("{name}-header"), &format!("{name}-data"));
@@ -64,7 +64,7 @@ impl ShmServer {
             return Err(Broken(format!("a request of {len} bytes is too short")));
         }
         let header = message::decode_request_header(&head).map_err(|e| Broken(e.to_string()))?;
-        cut(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
+        trim_to_declared_size(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
         Ok(Some((header.id, body)))
     }
 
@@ -73,9 +73,9 @@ impl ShmServer {
         channel: Channel,
         header: &[u8; RESPONSE_HEADER_SIZE],
         body: &[u8],
-    ) -> Result<Sent, Broken> {
+    ) -> Result<SendOutcome, Broken> {
         let ring = if channel == Channel::Event { &mut self.event } else { &mut self.response };
-        Ok(if ring.try_write(&[header, body])? { Sent::Yes } else { Sent::Full })
+        Ok(if ring.try_write(&[header, body])? { SendOutcome::Sent } else { SendOutcome::Full })
     }
 
     pub(super) fn set_flow_control(&self, level: u8) {
@@ -93,7 +93,7 @@ impl ShmServer {
     }
 }
 
-/// The client's ends of the rings.
+/// The client's ends of the ring buffers.
 pub(crate) struct ShmClient {
     request: RingWriter,
     response: RingReader,
@@ -110,15 +110,16 @@ impl ShmClient {
         let mut files = Vec::new();
         for name in [&response.request, &response.response, &response.event] {
             let header_name = format!("{name}-header");
-            let header = directory::open_given(root, &header_name, HEADER_FILE_MIN, server.uid)?;
+            let header =
+                directory::open_server_file(root, &header_name, HEADER_FILE_MIN, server.uid)?;
             let data_name = data_name(&header, data_size)?;
-            let data = directory::open_given(root, &data_name, data_size, server.uid)?;
+            let data = directory::open_server_file(root, &data_name, data_size, server.uid)?;
             files.push((header, HEADER_FILE_SIZE));
             files.push((data, data_size));
         }
         let rings = map(&files, data_size)?;
         for ring in &rings {
-            ring.references().fetch_add(1, Ordering::AcqRel);
+            ring.ref_count().fetch_add(1, Ordering::AcqRel);
         }
         let [request, response, event] = rings;
         Ok(Self {
@@ -130,14 +131,18 @@ impl ShmClient {
 
     pub(super) fn flow_control(&self) -> Result<i32, Error> {
         let ring = &self.request.ring;
-        match ring.references().load(Ordering::Acquire) {
+        match ring.ref_count().load(Ordering::Acquire) {
             2 => Ok(ring.flow_control().load(Ordering::Acquire)),
             _ => Err(Error::Disconnected("the server released the ring buffer".into())),
         }
     }
 
-    pub(super) fn try_send(&mut self, header: &[u8], body: &[u8]) -> Result<Sent, Error> {
-        Ok(if self.request.try_write(&[header, body])? { Sent::Yes } else { Sent::Full })
+    pub(super) fn try_send(&mut self, header: &[u8], body: &[u8]) -> Result<SendOutcome, Error> {
+        Ok(if self.request.try_write(&[header, body])? {
+            SendOutcome::Sent
+        } else {
+            SendOutcome::Full
+        })
     }
 
     pub(crate) fn reader(&self, channel: Channel) -> &RingReader {
@@ -157,11 +162,11 @@ impl ShmClient {
             return Err(Error::Malformed(format!("a response of {len} bytes is too short")));
         }
         let header = message::decode_response_header(&head)?;
-        cut(header.size, RESPONSE_HEADER_SIZE, len, body)?;
+        trim_to_declared_size(header.size, RESPONSE_HEADER_SIZE, len, body)?;
         Ok(Some(header))
     }
 
-    /// The ring of responses, for whoever waits for its semaphore.
+    /// The response ring buffer, for waiting on its semaphore.
     pub(crate) fn response_ring(&self) -> Ring {
         self.response.ring.clone()
     }
@@ -173,15 +178,15 @@ impl ShmClient {
     }
 }
 
-/// Maps header and data of three rings into one region.
+/// Maps the header and data files of three ring buffers into one region.
 fn map(files: &[(File, usize)], data_size: usize) -> io::Result<[Ring; 3]> {
     let files: Vec<_> = files.iter().map(|(file, len)| (file.as_fd(), *len)).collect();
-    let (region, at) = Region::map(&files)?;
+    let (region, at) = MappedRegion::map(&files)?;
     let region = Arc::new(region);
     Ok([0, 2, 4].map(|i| Ring::new(Arc::clone(&region), at[i], at[i + 1], data_size)))
 }
 
-/// Where the header says that the data lie; also checks the size it claims.
+/// Reads the data file's path from a header file, and checks the data size that it states.
 fn data_name(header: &File, data_size: usize) -> Result<String, Error> {
     let mut bytes = vec![0; HEADER_FILE_MIN];
     header.read_exact_at(&mut bytes, 0)?;

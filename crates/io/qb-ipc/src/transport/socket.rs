@@ -1,9 +1,9 @@
-//! Type SOCKET: two pairs of datagram sockets and a control file of three
-//! records, by which each side sees what the other has sent and not yet got.
+//! The SOCKET transport: two pairs of datagram sockets, and a shared control file that counts the
+//! unread messages of each channel.
 //!
-//! A bound datagram socket takes messages from anybody until it is connected, and
-//! names in the abstract namespace are no secret. Both sides therefore have the
-//! kernel name the sender of each datagram, and drop a stranger's.
+//! A bound datagram socket accepts messages from any process until it is connected, and abstract
+//! names are visible to all users. Both sides therefore check the credentials of each datagram, and
+//! drop those from another user.
 
 use std::fs::File;
 use std::io;
@@ -14,10 +14,10 @@ use std::sync::atomic::Ordering;
 
 use sansio::edge::{Channel, Credentials};
 
-use super::{Opening, Sent, cut};
+use super::{ChannelSetup, SendOutcome, trim_to_declared_size};
 use crate::directory::{self, PREFIX};
 use crate::error::Error;
-use crate::memory::Region;
+use crate::memory::MappedRegion;
 use crate::message::{
     self, CONTROL_SIZE, ConnectionResponse, REQUEST_HEADER_SIZE, RESPONSE_HEADER_SIZE,
     ResponseHeader,
@@ -26,32 +26,33 @@ use crate::name;
 use crate::ring::Broken;
 use crate::syscall;
 
-/// Foreign datagrams dropped in one call before it says that nothing came.
-const STRANGERS_MAX: usize = 16;
-/// The longest piece of memory that the kernel allocates, and what it puts beside.
-const KERNEL_PIECE: usize = (4 << 20) + (64 << 10);
+/// After dropping this many datagrams from other users, a receive call reports that none is
+/// waiting.
+const MAX_DROPS_PER_CALL: usize = 16;
+/// The largest contiguous allocation of the kernel, plus the pages that it can add to a datagram.
+const MAX_KERNEL_ALLOCATION: usize = (4 << 20) + (64 << 10);
 
-/// The control file.
-struct ControlFile(Region);
+/// The mapped control file, which has one [`message::Control`] record for each channel.
+struct ControlFile(MappedRegion);
 
 impl ControlFile {
     fn map(file: &File) -> io::Result<Self> {
-        Ok(Self(Region::map(&[(file.as_fd(), CONTROL_SIZE)])?.0))
+        Ok(Self(MappedRegion::map(&[(file.as_fd(), CONTROL_SIZE)])?.0))
     }
 
     fn sent(&self, channel: Channel) -> i32 {
-        self.0.i32(Self::at(channel)).load(Ordering::Acquire)
+        self.0.i32(Self::offset(channel)).load(Ordering::Acquire)
     }
 
-    fn count(&self, channel: Channel, change: i32) {
-        self.0.i32(Self::at(channel)).fetch_add(change, Ordering::AcqRel);
+    fn add_sent(&self, channel: Channel, change: i32) {
+        self.0.i32(Self::offset(channel)).fetch_add(change, Ordering::AcqRel);
     }
 
     fn flow_control(&self) -> &std::sync::atomic::AtomicI32 {
         self.0.i32(4)
     }
 
-    fn at(channel: Channel) -> usize {
+    fn offset(channel: Channel) -> usize {
         match channel {
             Channel::Request => 0,
             Channel::Response => 8,
@@ -60,37 +61,40 @@ impl ControlFile {
     }
 }
 
-/// A socket that connects when its peer is there.
-struct Lazy {
+/// A socket that connects at the first send, because the client binds its end only after the
+/// handshake.
+struct LazySocket {
     socket: UnixDatagram,
-    /// Where to connect to; `None` once connected.
+    /// The address to connect to, or `None` once connected.
     peer: Option<SocketAddr>,
 }
 
-impl Lazy {
-    fn try_send(&mut self, header: &[u8], body: &[u8], max: u32) -> io::Result<Sent> {
+impl LazySocket {
+    fn try_send(&mut self, header: &[u8], body: &[u8], max: u32) -> io::Result<SendOutcome> {
         if let Some(peer) = &self.peer {
             match self.socket.connect_addr(peer) {
                 Ok(()) => self.peer = None,
                 // The client has not bound its end yet.
-                Err(e) if e.kind() == io::ErrorKind::ConnectionRefused => return Ok(Sent::Full),
+                Err(e) if e.kind() == io::ErrorKind::ConnectionRefused => {
+                    return Ok(SendOutcome::Full);
+                }
                 Err(e) => return Err(e),
             }
             syscall::set_buffer_sizes(&self.socket, max as usize)?;
         }
-        outcome(syscall::send(&self.socket, &[header, body]), header.len() + body.len())
+        send_outcome(syscall::send(&self.socket, &[header, body]), header.len() + body.len())
     }
 }
 
-/// What a send of `len` bytes came to. `ENOBUFS` passes, unless the message is
-/// longer than the kernel ever allocates in one piece.
-fn outcome(result: io::Result<usize>, len: usize) -> io::Result<Sent> {
+/// Classifies the result of sending `len` bytes. `ENOBUFS` is temporary, unless the message is
+/// longer than the kernel can ever allocate.
+fn send_outcome(result: io::Result<usize>, len: usize) -> io::Result<SendOutcome> {
     match result {
-        Ok(_) => Ok(Sent::Yes),
+        Ok(_) => Ok(SendOutcome::Sent),
         Err(e) => match e.raw_os_error() {
-            Some(libc::ENOBUFS) if len > KERNEL_PIECE => Ok(Sent::TooLong),
-            Some(libc::EAGAIN | libc::ENOBUFS | libc::EINTR) => Ok(Sent::Full),
-            Some(libc::EMSGSIZE) => Ok(Sent::TooLong),
+            Some(libc::ENOBUFS) if len > MAX_KERNEL_ALLOCATION => Ok(SendOutcome::TooLong),
+            Some(libc::EAGAIN | libc::ENOBUFS | libc::EINTR) => Ok(SendOutcome::Full),
+            Some(libc::EMSGSIZE) => Ok(SendOutcome::TooLong),
             _ => Err(e),
         },
     }
@@ -98,37 +102,39 @@ fn outcome(result: io::Result<usize>, len: usize) -> io::Result<Sent> {
 
 /// The server's ends of the sockets.
 pub(crate) struct SocketServer {
-    /// Shares its description with `response`: requests come in, responses go out.
+    /// Receives requests. `response` is a duplicate of the same socket.
     pub(super) request: UnixDatagram,
-    response: Lazy,
-    event: Lazy,
+    response: LazySocket,
+    event: LazySocket,
     control: ControlFile,
     sender_uid: u32,
     max_msg_size: u32,
 }
 
 impl SocketServer {
-    pub(super) fn create(opening: &Opening<'_>) -> io::Result<(Self, ConnectionResponse)> {
-        let control_name = format!("{PREFIX}-control-{}", opening.service);
-        let file = opening.directory.file(&control_name, CONTROL_SIZE, opening.grant)?;
+    pub(super) fn create(setup: &ChannelSetup<'_>) -> io::Result<(Self, ConnectionResponse)> {
+        let control_name = format!("{PREFIX}-control-{}", setup.service);
+        let file = setup.directory.create_file(&control_name, CONTROL_SIZE, setup.access)?;
         let control = ControlFile::map(&file)?;
-        let base = format!("{}-{}", opening.directory.base(), opening.service);
-        let request = bound(&base, "request", opening.max_msg_size)?;
+        let base = format!("{}-{}", setup.directory.base(), setup.service);
+        let request = bind_datagram(&base, "request", setup.max_msg_size)?;
         syscall::set_pass_credentials(&request, true)?;
-        let response =
-            Lazy { socket: request.try_clone()?, peer: Some(name::datagram(&base, "response")?) };
-        let event = Lazy {
-            socket: bound(&base, "event-tx", opening.max_msg_size)?,
+        let response = LazySocket {
+            socket: request.try_clone()?,
+            peer: Some(name::datagram(&base, "response")?),
+        };
+        let event = LazySocket {
+            socket: bind_datagram(&base, "event-tx", setup.max_msg_size)?,
             peer: Some(name::datagram(&base, "event")?),
         };
-        let folder = opening.directory.base();
-        let answer = ConnectionResponse {
-            request: format!("{}{control_name}", folder.trim_end_matches(PREFIX)),
+        let directory = setup.directory.base();
+        let reply = ConnectionResponse {
+            request: format!("{}{control_name}", directory.trim_end_matches(PREFIX)),
             response: base,
             ..Default::default()
         };
-        let (sender_uid, max_msg_size) = (opening.sender_uid, opening.max_msg_size);
-        Ok((Self { request, response, event, control, sender_uid, max_msg_size }, answer))
+        let (sender_uid, max_msg_size) = (setup.sender_uid, setup.max_msg_size);
+        Ok((Self { request, response, event, control, sender_uid, max_msg_size }, reply))
     }
 
     pub(super) fn ready(&self) -> bool {
@@ -142,12 +148,12 @@ impl SocketServer {
         let Some(len) = receive(&self.request, sender, max, &mut head, &mut body)? else {
             return Ok(None);
         };
-        self.control.count(Channel::Request, -1);
+        self.control.add_sent(Channel::Request, -1);
         if len < REQUEST_HEADER_SIZE {
             return Err(Broken(format!("a request of {len} bytes is too short")));
         }
         let header = message::decode_request_header(&head).map_err(|e| Broken(e.to_string()))?;
-        cut(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
+        trim_to_declared_size(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
         Ok(Some((header.id, body)))
     }
 
@@ -156,12 +162,12 @@ impl SocketServer {
         channel: Channel,
         header: &[u8; RESPONSE_HEADER_SIZE],
         body: &[u8],
-    ) -> Result<Sent, Broken> {
+    ) -> Result<SendOutcome, Broken> {
         let socket = if channel == Channel::Event { &mut self.event } else { &mut self.response };
         let sent = socket.try_send(header, body, self.max_msg_size);
         let sent = sent.map_err(|e| Broken(format!("socket error: {e}")))?;
-        if sent == Sent::Yes {
-            self.control.count(channel, 1);
+        if sent == SendOutcome::Sent {
+            self.control.add_sent(channel, 1);
         }
         Ok(sent)
     }
@@ -177,7 +183,7 @@ impl SocketServer {
 
 /// The client's ends of the sockets.
 pub(crate) struct SocketClient {
-    /// Requests go out, responses come in.
+    /// Sends requests and receives responses.
     pub(crate) request: UnixDatagram,
     pub(crate) event: UnixDatagram,
     control: ControlFile,
@@ -190,12 +196,12 @@ impl SocketClient {
         root: &Path,
         server: Credentials,
     ) -> Result<Self, Error> {
-        let file = directory::open_given(root, &response.request, CONTROL_SIZE, server.uid)?;
+        let file = directory::open_server_file(root, &response.request, CONTROL_SIZE, server.uid)?;
         let control = ControlFile::map(&file)?;
-        let end = |ours: &str, theirs: &str| -> io::Result<UnixDatagram> {
-            let socket = bound(&response.response, ours, response.max_msg_size)?;
+        let end = |local: &str, remote: &str| -> io::Result<UnixDatagram> {
+            let socket = bind_datagram(&response.response, local, response.max_msg_size)?;
             syscall::set_pass_credentials(&socket, true)?;
-            socket.connect_addr(&name::datagram(&response.response, theirs)?)?;
+            socket.connect_addr(&name::datagram(&response.response, remote)?)?;
             Ok(socket)
         };
         let request = end("response", "request")?;
@@ -207,11 +213,11 @@ impl SocketClient {
         self.control.flow_control().load(Ordering::Acquire)
     }
 
-    pub(super) fn try_send(&mut self, header: &[u8], body: &[u8]) -> Result<Sent, Error> {
+    pub(super) fn try_send(&mut self, header: &[u8], body: &[u8]) -> Result<SendOutcome, Error> {
         let len = header.len() + body.len();
-        let sent = outcome(syscall::send(&self.request, &[header, body]), len)?;
-        if sent == Sent::Yes {
-            self.control.count(Channel::Request, 1);
+        let sent = send_outcome(syscall::send(&self.request, &[header, body]), len)?;
+        if sent == SendOutcome::Sent {
+            self.control.add_sent(Channel::Request, 1);
         }
         Ok(sent)
     }
@@ -231,18 +237,18 @@ impl SocketClient {
         let Some(len) = receive(socket, self.server_uid, max, &mut head, body)? else {
             return Ok(None);
         };
-        self.control.count(channel, -1);
+        self.control.add_sent(channel, -1);
         if len < RESPONSE_HEADER_SIZE {
             return Err(Error::Malformed(format!("a response of {len} bytes is too short")));
         }
         let header = message::decode_response_header(&head)?;
-        cut(header.size, RESPONSE_HEADER_SIZE, len, body)?;
+        trim_to_declared_size(header.size, RESPONSE_HEADER_SIZE, len, body)?;
         Ok(Some(header))
     }
 }
 
-/// The next datagram of the user `sender`, of at most `max` bytes: its start in
-/// `head`, the rest in `body`. Returns its length. Others' are dropped.
+/// Receives the next datagram from the user `sender` into `head` and `body`, and returns its
+/// length, which must not exceed `max`. Datagrams from other users are dropped.
 fn receive(
     socket: &UnixDatagram,
     sender: u32,
@@ -250,7 +256,7 @@ fn receive(
     head: &mut [u8],
     body: &mut Vec<u8>,
 ) -> Result<Option<usize>, Broken> {
-    for _ in 0..STRANGERS_MAX {
+    for _ in 0..MAX_DROPS_PER_CALL {
         body.clear();
         let got = syscall::next_len(socket).and_then(|len| {
             let room = len.min(max as usize).saturating_sub(head.len());
@@ -274,7 +280,7 @@ fn receive(
     Ok(None)
 }
 
-fn bound(base: &str, suffix: &str, max_msg_size: u32) -> io::Result<UnixDatagram> {
+fn bind_datagram(base: &str, suffix: &str, max_msg_size: u32) -> io::Result<UnixDatagram> {
     let socket = UnixDatagram::bind_addr(&name::datagram(base, suffix)?)?;
     socket.set_nonblocking(true)?;
     syscall::set_buffer_sizes(&socket, max_msg_size as usize)?;

@@ -1,4 +1,4 @@
-//! The C library's client with our server, and our clients with its server.
+//! libqb's client against Systole's server, and Systole's clients against libqb's server.
 
 use std::time::Duration;
 
@@ -7,12 +7,12 @@ use qb_ipc::{
 };
 
 use crate::support::{
-    ASK_CLOSE, ASK_DIE, ASK_EVENTS, ASK_FLOW, ECHO_ERROR, Folder, LONG, Log, ROOT, Service,
-    TRANSPORTS, block_on, c_client, c_server, config, config_in, eventually, folders_of, options,
-    pattern, run_as, serve, unique,
+    ASK_CLOSE, ASK_DIE, ASK_EVENTS, ASK_FLOW, ECHO_ERROR, LONG, Log, ROOT, Service, TRANSPORTS,
+    TempShmDir, block_on, c_client, c_server, config, config_in, directories_of, eventually,
+    options, pattern, run_as, serve, unique,
 };
 
-/// Carries a body of one MiB.
+/// A maximum message length that allows a body of one MiB.
 const MIB: u32 = (1 << 20) + 64;
 
 fn events_body(count: u32, len: u32) -> Vec<u8> {
@@ -22,8 +22,8 @@ fn events_body(count: u32, len: u32) -> Vec<u8> {
 #[test]
 fn c_client_gets_every_size_echoed() {
     for (transport, _) in TRANSPORTS {
-        let (name, folder) = (unique("echo"), Folder::new());
-        let service = Service::start(config_in(&name, transport, &folder), allow_all());
+        let (name, dir) = (unique("echo"), TempShmDir::new());
+        let service = Service::start(config_in(&name, transport, &dir), allow_all());
         let sizes = ["0", "1", "3", "63", "64", "4096", "60000"];
         let args = [&[name.as_str(), "65536", "echo", "5000"], &sizes[..]].concat();
         assert_eq!(c_client(&args).finish(), ["connected 65536", "echoed 5000", "done"]);
@@ -32,7 +32,7 @@ fn c_client_gets_every_size_echoed() {
         let connected = format!("connected {MIB}");
         assert_eq!(c_client(&args).finish(), [&connected, "echoed 40", "done"]);
         service.wait_closed(2);
-        assert_eq!(folder.entries(), Vec::<std::path::PathBuf>::new());
+        assert_eq!(dir.entries(), Vec::<std::path::PathBuf>::new());
     }
 }
 
@@ -119,8 +119,8 @@ fn events_reach_the_c_client_when_it_reads_late() {
 fn doorbells_that_did_not_fit_follow() {
     let name = unique("bells");
     let mut config = config(&name, Transport::Shm);
-    // The ring takes all events, the stream some nine in ten of their doorbells: the client
-    // must not read before all are sent, however busy the machine is.
+    // The ring buffer has room for all events, but the stream for only about 90 % of their
+    // notifications. The client must not read before all are sent, even on a busy machine.
     config.message_min = 1 << 20;
     let service = Service::start(config, allow_all());
     let mut client = c_client(&[&name, "65536", "events", "20000", "4", "2000"]);
@@ -132,8 +132,8 @@ fn doorbells_that_did_not_fit_follow() {
     assert!(stats.send_retries > 0, "the stream took every doorbell at once: {stats:?}");
 }
 
-/// A client whose doorbells are not waited for is served all the same, again and
-/// again, also when it pauses in between, and its end is noticed.
+/// A polled client is served in repeated bursts with pauses between them, and its disconnect is
+/// detected.
 #[test]
 fn a_client_that_sends_many_requests_is_looked_at() {
     let name = unique("many");
@@ -201,7 +201,8 @@ fn flow_control_holds_the_c_client_by_level() {
                 [(0, "sent"), (1, "held"), (2, if limit == 2 { "held" } else { "sent" })]
             {
                 client.expect(&format!("limit {limit} level {level}: {what}"));
-                // At level 0 it goes on by itself, and must not be released later.
+                // At level 0 the client continues by itself, and a release would affect the next
+                // case.
                 if level > 0 {
                     service.flow(0);
                 }
@@ -226,7 +227,7 @@ fn flow_control_holds_our_client_by_level() {
                 let sent = client.send_request(1, &[]);
                 assert_eq!(matches!(sent, Err(Error::Again)), held, "{limit} {level}: {sent:?}");
                 if level > 0 {
-                    server.say("");
+                    server.write_line("");
                 }
                 if held {
                     eventually("requests to be let go", || client.send_request(1, &[]).is_ok());
@@ -246,8 +247,8 @@ fn socket_messages_end_where_the_kernel_says() {
     let _service = Service::start(config(&name, Transport::Socket), allow_all());
     let lines = c_client(&[&name, &max, "toolong"]).finish();
     assert_eq!(lines[1..], ["toolong -90", "kernel -90", "done"]);
-    // The response's header is eight bytes longer than the request's.
-    // Beyond some MiB memory is what lacks.
+    // The response's header is eight bytes longer than the request's. Beyond a few MiB, the kernel
+    // cannot allocate the datagram.
     let largest = (2 * wmem_max - 32).min(3 << 20) - 24;
     let lines = c_client(&[&name, &max, "echo", "3", &largest.to_string()]).finish();
     assert_eq!(lines[1..], ["echoed 3", "done"]);
@@ -274,9 +275,9 @@ fn shm_messages_end_at_the_channels_size() {
 #[test]
 fn the_larger_size_is_agreed_on() {
     let name = unique("size");
-    let mut ours = config(&name, Transport::Shm);
-    ours.message_min = 40_000;
-    let _service = Service::start(ours, allow_all());
+    let mut server_config = config(&name, Transport::Shm);
+    server_config.message_min = 40_000;
+    let _service = Service::start(server_config, allow_all());
     assert_eq!(c_client(&[&name, "1", "connect"]).finish(), ["connected 40000", "done"]);
     assert_eq!(c_client(&[&name, "50000", "connect"]).finish(), ["connected 50000", "done"]);
     let name = unique("size");
@@ -288,16 +289,16 @@ fn the_larger_size_is_agreed_on() {
 #[test]
 fn a_killed_c_client_is_noticed_with_events_pending() {
     for (transport, _) in TRANSPORTS {
-        let (name, folder) = (unique("kill"), Folder::new());
-        let service = Service::start(config_in(&name, transport, &folder), allow_all());
+        let (name, dir) = (unique("kill"), TempShmDir::new());
+        let service = Service::start(config_in(&name, transport, &dir), allow_all());
         let mut client = c_client(&[&name, "16384", "silent", "100000", "100"]);
         client.expect("connected 16384");
         client.expect("silent");
         service.wait_for(|entry| matches!(entry, Log::Blocked(_)));
-        assert_eq!(folder.entries().len(), 1);
+        assert_eq!(dir.entries().len(), 1);
         client.kill();
         service.wait_closed(1);
-        eventually("its folder to go", || folder.entries().is_empty());
+        eventually("its folder to go", || dir.entries().is_empty());
     }
 }
 
@@ -316,7 +317,7 @@ fn a_server_that_dies_is_noticed_by_our_clients() {
         server.kill();
         let pid = server.pid();
         drop(client);
-        assert!(folders_of(pid).is_empty(), "the last one cleans up");
+        assert!(directories_of(pid).is_empty(), "the last one cleans up");
         let mut server = c_server(&[&name, kind]);
         block_on(async {
             let mut client = AsyncClient::connect(&name, &options(16384)).await.unwrap();
@@ -330,15 +331,15 @@ fn a_server_that_dies_is_noticed_by_our_clients() {
             assert!(matches!(client.next_event().await, ClientEvent::Closed { .. }));
             assert!(client.send_request(1, &[]).is_err());
         });
-        assert!(folders_of(server.pid()).is_empty(), "the last one cleans up");
+        assert!(directories_of(server.pid()).is_empty(), "the last one cleans up");
     }
 }
 
 #[test]
 fn the_c_client_notices_that_our_server_was_killed() {
     for (transport, _) in TRANSPORTS {
-        let (name, folder) = (unique("killed"), Folder::new());
-        let config = config_in(&name, transport, &folder);
+        let (name, dir) = (unique("killed"), TempShmDir::new());
+        let config = config_in(&name, transport, &dir);
         let mut server = run_as(ROOT, |out| {
             serve(config, allow_all(), || std::io::Write::write_all(out, b"ready").unwrap());
             String::new()
@@ -347,13 +348,13 @@ fn the_c_client_notices_that_our_server_was_killed() {
         let mut client = c_client(&[&name, "16384", "silent", "100000", "100"]);
         client.expect("connected 16384");
         client.expect("silent");
-        assert_eq!(folder.entries().len(), 1);
+        assert_eq!(dir.entries().len(), 1);
         server.kill();
         client.kill();
-        assert_eq!(folder.entries().len(), 1, "nobody was left to clean up");
-        // The next server does.
-        let _service = Service::start(config_in(&unique("next"), transport, &folder), allow_all());
-        assert!(folder.entries().is_empty());
+        assert_eq!(dir.entries().len(), 1, "nobody was left to clean up");
+        // The next server to start removes the directory.
+        let _service = Service::start(config_in(&unique("next"), transport, &dir), allow_all());
+        assert!(dir.entries().is_empty());
     }
 }
 
@@ -394,15 +395,16 @@ fn a_close_comes_after_what_is_queued() {
 fn our_clients_insist_on_the_server_they_expect() {
     let name = unique("expect");
     let _server = c_server(&["-u", &crate::support::hacluster().spec(), &name, "shm"]);
-    let mut wanted = options(16384);
-    let Err(Error::NotAuthentic(why)) = BlockingClient::connect_with(&name, &wanted) else {
+    let mut connect_options = options(16384);
+    let Err(Error::NotAuthentic(why)) = BlockingClient::connect_with(&name, &connect_options)
+    else {
         panic!()
     };
     assert!(why.contains("uid"), "{why}");
-    assert!(block_on(AsyncClient::connect(&name, &wanted)).is_err());
+    assert!(block_on(AsyncClient::connect(&name, &connect_options)).is_err());
     let hacluster = crate::support::hacluster();
-    wanted.expect = Expectation::RootOr { uid: hacluster.uid, gid: u32::MAX };
-    let mut client = BlockingClient::connect_with(&name, &wanted).unwrap();
+    connect_options.expect = Expectation::RootOr { uid: hacluster.uid, gid: u32::MAX };
+    let mut client = BlockingClient::connect_with(&name, &connect_options).unwrap();
     assert_eq!((client.server().uid, client.listener().uid), (hacluster.uid, hacluster.uid));
     assert_eq!(client.request(5, b"x", LONG).unwrap().body, b"x");
 }

@@ -1,5 +1,5 @@
-//! The fuzz corpus and seeded mutations of it, through every decoder, with what
-//! each promises about what it lets pass.
+//! Runs the fuzz corpus and seeded mutations of it through every decoder, and checks each decoder's
+//! guarantees about the input that it accepts.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ use sansio::Rng;
 const MAX: usize = 4096;
 const MUTATIONS: usize = 2000;
 
-/// Decodes; `true` if the bytes were let pass.
+/// Returns whether the decoder accepted the bytes.
 type Decoder = fn(&[u8]) -> bool;
 
 const DECODERS: [(&str, Decoder); 6] = [
@@ -91,9 +91,9 @@ fn mutate(rng: &mut Rng, bytes: &mut Vec<u8>) {
 fn decoders_keep_their_promises_on_corpus_and_mutations() {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz/corpus");
     for (name, decode) in DECODERS {
-        let folder = corpus.join(name);
+        let dir = corpus.join(name);
         let mut files: Vec<_> =
-            std::fs::read_dir(&folder).unwrap().map(|e| e.unwrap().path()).collect();
+            std::fs::read_dir(&dir).unwrap().map(|e| e.unwrap().path()).collect();
         files.sort();
         let (mut passed, mut refused) = (0, 0);
         for (seed, file) in files.iter().enumerate() {
@@ -111,7 +111,7 @@ fn decoders_keep_their_promises_on_corpus_and_mutations() {
     }
 }
 
-/// Whatever decoder has a corpus has a fuzz target, and the other way round.
+/// Every decoder has both a fuzz target and a corpus.
 #[test]
 fn every_decoder_has_a_target_and_a_corpus() {
     let fuzz = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz");

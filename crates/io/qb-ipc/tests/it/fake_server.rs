@@ -1,5 +1,5 @@
-//! Our clients with a server that names what they must not touch, and what our
-//! asynchronous client does under pressure.
+//! Systole's clients against a server that sends invalid responses and names forbidden files, and
+//! their behaviour under flow control.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -13,11 +13,12 @@ use qb_ipc::{
 
 use crate::support::raw::address;
 use crate::support::{
-    ASK_FLOW, Folder, LONG, STRANGER, Service, block_on, config, eventually, options, unique,
+    ASK_FLOW, LONG, Service, TempShmDir, UNKNOWN_USER, block_on, config, eventually, options,
+    unique,
 };
 
-/// What is done to a file, by its path.
-type Spoil = fn(&str);
+/// Damages the file at a path.
+type Corruption = fn(&str);
 
 const MAX: u32 = 12328;
 const DATA: u64 = 16384;
@@ -38,8 +39,8 @@ fn response(error: i32, kind: i32, max: u32, names: [&str; 3]) -> Vec<u8> {
     bytes
 }
 
-/// What our client says to a server that answers so.
-fn answered(bytes: Vec<u8>, folder: &Folder) -> Error {
+/// The error with which the client fails if the server sends this response.
+fn connect_error_for(bytes: Vec<u8>, dir: &TempShmDir) -> Error {
     let name = unique("fake");
     let listener = UnixListener::bind_addr(&address(&name)).unwrap();
     let server = std::thread::spawn(move || {
@@ -49,15 +50,15 @@ fn answered(bytes: Vec<u8>, folder: &Folder) -> Error {
         stream.shutdown(std::net::Shutdown::Write).unwrap();
         let _ = stream.read(&mut [0]);
     });
-    let wanted = ConnectOptions { shared_folder: folder.0.clone(), ..options(MAX) };
-    let error = BlockingClient::connect_with(&name, &wanted).err();
+    let connect_options = ConnectOptions { shm_root: dir.0.clone(), ..options(MAX) };
+    let error = BlockingClient::connect_with(&name, &connect_options).err();
     server.join().unwrap();
     error.expect("the answer should not be taken")
 }
 
-/// Files of three rings as an honest server makes them, in `folder/qb`.
-fn honest(folder: &Folder) -> [String; 3] {
-    let home = folder.0.join("home");
+/// Creates the files of three valid ring buffers in `dir/home`, and returns their names.
+fn create_valid_rings(dir: &TempShmDir) -> [String; 3] {
+    let home = dir.0.join("home");
     fs::create_dir(&home).unwrap();
     ["request", "response", "event"].map(|ring| {
         let stem = home.join(ring);
@@ -74,20 +75,20 @@ fn honest(folder: &Folder) -> [String; 3] {
 
 #[test]
 fn answers_that_make_no_sense() {
-    let folder = Folder::new();
+    let dir = TempShmDir::new();
     let names = ["a", "b", "c"];
-    assert!(matches!(answered(response(-13, 9, 0, names), &folder), Error::Refused(13)));
-    assert!(matches!(answered(response(i32::MIN, 1, 0, names), &folder), Error::Refused(_)));
+    assert!(matches!(connect_error_for(response(-13, 9, 0, names), &dir), Error::Refused(13)));
+    assert!(matches!(connect_error_for(response(i32::MIN, 1, 0, names), &dir), Error::Refused(_)));
     for kind in [-1, 2, 3, 4, i32::MAX] {
-        let error = answered(response(0, kind, MAX, names), &folder);
+        let error = connect_error_for(response(0, kind, MAX, names), &dir);
         assert!(matches!(error, Error::Malformed(_)), "{kind}: {error}");
     }
     for max in [0, 1, 12327] {
-        let error = answered(response(0, 1, max, names), &folder);
+        let error = connect_error_for(response(0, 1, max, names), &dir);
         assert!(matches!(error, Error::Malformed(_)), "{max}: {error}");
     }
     for cut in [0, 24, 12327] {
-        let error = answered(response(0, 1, MAX, names)[..cut].to_vec(), &folder);
+        let error = connect_error_for(response(0, 1, MAX, names)[..cut].to_vec(), &dir);
         // The server then hangs up.
         assert!(matches!(error, Error::Disconnected(_)), "{cut}: {error}");
     }
@@ -95,22 +96,22 @@ fn answers_that_make_no_sense() {
 
 #[test]
 fn names_that_lead_astray() {
-    let folder = Folder::new();
-    let good = honest(&folder);
-    let in_folder = |name: &str| format!("{}/{name}", folder.0.display());
+    let dir = TempShmDir::new();
+    let valid = create_valid_rings(&dir);
+    let in_folder = |name: &str| format!("{}/{name}", dir.0.display());
     let (deep, up) = (in_folder("home/a/b"), in_folder("../request"));
     for astray in ["/etc/passwd", "/etc/qb", "", "request/../x", &deep, &up, &in_folder("home/..")]
     {
-        let error = answered(response(0, 1, MAX, [astray, &good[1], &good[2]]), &folder);
+        let error = connect_error_for(response(0, 1, MAX, [astray, &valid[1], &valid[2]]), &dir);
         assert!(matches!(error, Error::Io(_) | Error::Disconnected(_)), "{astray}: {error}");
-        let error = answered(response(0, 0, MAX, [astray, "/dev/shm/x", ""]), &folder);
+        let error = connect_error_for(response(0, 0, MAX, [astray, "/dev/shm/x", ""]), &dir);
         assert!(matches!(error, Error::Io(_) | Error::Disconnected(_)), "{astray}: {error}");
     }
 }
 
 #[test]
 fn files_that_are_not_what_they_should_be() {
-    let spoil: [(&str, Spoil); 8] = [
+    let corrupt: [(&str, Corruption); 8] = [
         ("a link", |path| {
             fs::rename(path, format!("{path}.real")).unwrap();
             std::os::unix::fs::symlink(format!("{path}.real"), path).unwrap();
@@ -129,19 +130,19 @@ fn files_that_are_not_what_they_should_be() {
         }),
         ("gone", |path| fs::remove_file(path).unwrap()),
         ("a stranger's", |path| {
-            std::os::unix::fs::chown(path, Some(STRANGER.uid), Some(STRANGER.gid)).unwrap();
+            std::os::unix::fs::chown(path, Some(UNKNOWN_USER.uid), Some(UNKNOWN_USER.gid)).unwrap();
         }),
         ("a device", |path| {
             fs::remove_file(path).unwrap();
             std::os::unix::fs::symlink("/dev/zero", path).unwrap();
         }),
     ];
-    for (what, spoil) in spoil {
+    for (what, corrupt) in corrupt {
         for file in ["request-header", "event-data"] {
-            let folder = Folder::new();
-            let [a, b, c] = honest(&folder);
-            spoil(folder.0.join("home").join(file).to_str().unwrap());
-            let error = answered(response(0, 1, MAX, [&a, &b, &c]), &folder);
+            let dir = TempShmDir::new();
+            let [a, b, c] = create_valid_rings(&dir);
+            corrupt(dir.0.join("home").join(file).to_str().unwrap());
+            let error = connect_error_for(response(0, 1, MAX, [&a, &b, &c]), &dir);
             assert!(matches!(error, Error::Io(_) | Error::Disconnected(_)), "{what}: {error}");
         }
     }
@@ -149,14 +150,14 @@ fn files_that_are_not_what_they_should_be() {
 
 #[test]
 fn rings_that_lie_about_their_size() {
-    let folder = Folder::new();
-    let [a, b, c] = honest(&folder);
+    let dir = TempShmDir::new();
+    let [a, b, c] = create_valid_rings(&dir);
     let header = format!("{b}-header");
     for words in [0, 1, 4095, 4097, u32::MAX] {
         let mut bytes = fs::read(&header).unwrap();
         bytes[8..12].copy_from_slice(&words.to_ne_bytes());
         fs::write(&header, bytes).unwrap();
-        let error = answered(response(0, 1, MAX, [&a, &b, &c]), &folder);
+        let error = connect_error_for(response(0, 1, MAX, [&a, &b, &c]), &dir);
         assert!(matches!(error, Error::Malformed(_)), "{words}: {error}");
     }
     fs::set_permissions(&header, PermissionsExt::from_mode(0o600)).unwrap();
@@ -166,9 +167,12 @@ fn rings_that_lie_about_their_size() {
 fn a_server_that_never_answers() {
     let name = unique("mute");
     let listener = UnixListener::bind_addr(&address(&name)).unwrap();
-    let wanted = ConnectOptions { timeout: Duration::from_millis(50), ..options(MAX) };
-    assert!(matches!(BlockingClient::connect_with(&name, &wanted), Err(Error::TimedOut)));
-    assert!(matches!(block_on(AsyncClient::connect(&name, &wanted)), Err(Error::TimedOut)));
+    let connect_options = ConnectOptions { timeout: Duration::from_millis(50), ..options(MAX) };
+    assert!(matches!(BlockingClient::connect_with(&name, &connect_options), Err(Error::TimedOut)));
+    assert!(matches!(
+        block_on(AsyncClient::connect(&name, &connect_options)),
+        Err(Error::TimedOut)
+    ));
     drop(listener);
 }
 
@@ -178,8 +182,8 @@ fn requests_wait_while_the_server_holds_them_back() {
         let name = unique("wait");
         let service = Service::start(config(&name, transport), allow_all());
         block_on(async {
-            let wanted = ConnectOptions { queue_messages: 100, ..options(MAX) };
-            let mut client = AsyncClient::connect(&name, &wanted).await.unwrap();
+            let connect_options = ConnectOptions { queue_messages: 100, ..options(MAX) };
+            let mut client = AsyncClient::connect(&name, &connect_options).await.unwrap();
             client.request(ASK_FLOW, &1_u32.to_ne_bytes()).await.unwrap();
             for i in 0..100 {
                 client.send_request(i, &[0; 100]).unwrap();

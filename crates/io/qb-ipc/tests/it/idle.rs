@@ -7,7 +7,7 @@ use std::task::{Context, Wake, Waker};
 
 use qb_ipc::{Event, Server, Transport, allow_all};
 
-use crate::support::raw::Raw;
+use crate::support::raw::RawClient;
 use crate::support::{block_on, config, unique};
 
 #[derive(Default)]
@@ -25,18 +25,18 @@ fn after_a_response_has_sent_the_owed_doorbells() {
     let name = unique("idle");
     block_on(async {
         let mut server = Server::listen(config(&name, Transport::Shm), allow_all()).unwrap();
-        let client = std::thread::spawn(move || Raw::connect(&name, 1 << 20));
+        let client = std::thread::spawn(move || RawClient::connect(&name, 1 << 20));
         let Event::Accepted { conn, .. } = server.next_event().await else { panic!("no client") };
         let mut client = client.join().unwrap();
         for _ in 0..EVENTS {
             server.send_event(conn, 1, 0, b"").unwrap();
             server.announce();
         }
-        let rung = client.stream.read(&mut [0; EVENTS]).unwrap();
-        assert!(rung < EVENTS, "the stream never filled up");
+        let notified = client.stream.read(&mut [0; EVENTS]).unwrap();
+        assert!(notified < EVENTS, "the stream never filled up");
         server.send_event(conn, 1, 0, b"").unwrap();
         server.respond(conn, 1, 0, b"").unwrap();
-        client.stream.read_exact(&mut vec![0; EVENTS + 1 - rung]).unwrap();
+        client.stream.read_exact(&mut vec![0; EVENTS + 1 - notified]).unwrap();
 
         tokio::task::yield_now().await;
         let woken = Arc::new(Woken::default());

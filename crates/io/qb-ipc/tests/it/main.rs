@@ -1,7 +1,7 @@
-//! The crate against the C library itself, and against hostile peers.
+//! Tests against libqb's own client and server, and against misbehaving peers.
 //!
-//! Needs root, a C compiler and Debian's `libqb-dev` and `pacemaker`; without
-//! them the tests fail and say so.
+//! They need root, a C compiler, and Debian's `libqb-dev` and `pacemaker`. Without these they fail
+//! with a message that names what is missing.
 #![allow(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,

@@ -1,4 +1,4 @@
-//! Each side as each kind of user: who gets in, and whose the files are.
+//! Access control and file ownership, with servers and clients running as each kind of user.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
@@ -6,19 +6,18 @@ use std::os::unix::fs::MetadataExt;
 use qb_ipc::{BlockingClient, Expectation, Rule, Transport, corosync_rule, pacemaker_rule};
 
 use crate::support::{
-    ECHO_ERROR, Forked, LONG, ROOT, STRANGER, Service, TRANSPORTS, User, c_client, c_server,
-    config, folders_of, haclient, hacluster, member, options, run_as, serve, unique,
+    ECHO_ERROR, Forked, LONG, ROOT, Service, TRANSPORTS, UNKNOWN_USER, User, c_client, c_server,
+    config, directories_of, haclient, hacluster, member, options, run_as, serve, unique,
 };
 
-/// Owner, group, mode and size of a connection's folder and files, by name
-/// without what differs each time.
+/// The owner, group, mode and size of a connection's directory and files, by normalized name.
 fn files_of(server: u32, service: &str) -> BTreeMap<String, (u32, u32, u32, u64)> {
-    let [folder] = folders_of(server).try_into().unwrap();
+    let [dir] = directories_of(server).try_into().unwrap();
     let mut files = BTreeMap::new();
     let facts =
         |m: &std::fs::Metadata| (m.uid(), m.gid(), m.mode(), if m.is_dir() { 0 } else { m.len() });
-    files.insert("folder".to_string(), facts(&folder.metadata().unwrap()));
-    for entry in std::fs::read_dir(&folder).unwrap() {
+    files.insert("folder".to_string(), facts(&dir.metadata().unwrap()));
+    for entry in std::fs::read_dir(&dir).unwrap() {
         let entry = entry.unwrap();
         let name = entry.file_name().to_string_lossy().replace(service, "SERVICE");
         files.insert(name, facts(&entry.metadata().unwrap()));
@@ -26,7 +25,7 @@ fn files_of(server: u32, service: &str) -> BTreeMap<String, (u32, u32, u32, u64)
     files
 }
 
-fn our_server(user: User, name: &str, transport: Transport, rule: fn() -> Rule) -> Forked {
+fn systole_server(user: User, name: &str, transport: Transport, rule: fn() -> Rule) -> Forked {
     let config = config(name, transport);
     let mut server = run_as(user, |out| {
         serve(config, rule(), || std::io::Write::write_all(out, b"ready").unwrap());
@@ -46,11 +45,11 @@ fn corosync() -> Rule {
     corosync_rule(table)
 }
 
-/// A C client of `user`, held while `look` is called.
-fn with_client<T>(user: User, name: &str, look: impl FnOnce() -> T) -> T {
+/// Calls `inspect` while a C client of `user` is connected.
+fn with_client<T>(user: User, name: &str, inspect: impl FnOnce() -> T) -> T {
     let mut client = c_client(&["-u", &user.spec(), name, "20000", "hold"]);
     client.expect("connected 20000");
-    let found = look();
+    let found = inspect();
     client.finish();
     found
 }
@@ -66,12 +65,12 @@ fn files_are_as_the_c_library_makes_them_for_pacemaker() {
                     _ => format!("-1:{}:660", haclient()),
                 };
                 let name = unique("files");
-                let theirs = c_server(&["-u", &server.spec(), "-a", &auth, &name, kind]);
-                let expected = with_client(client, &name, || files_of(theirs.pid(), &name));
-                drop(theirs);
+                let libqb = c_server(&["-u", &server.spec(), "-a", &auth, &name, kind]);
+                let expected = with_client(client, &name, || files_of(libqb.pid(), &name));
+                drop(libqb);
                 let name = unique("files");
-                let ours = our_server(server, &name, transport, pacemaker);
-                let found = with_client(client, &name, || files_of(ours.pid(), &name));
+                let systole = systole_server(server, &name, transport, pacemaker);
+                let found = with_client(client, &name, || files_of(systole.pid(), &name));
                 assert_eq!(found, expected, "{transport:?}, server {server:?}, client {client:?}");
                 assert_eq!(expected.len(), if transport == Transport::Shm { 7 } else { 2 });
             }
@@ -84,11 +83,11 @@ fn files_are_as_the_c_library_makes_them_for_corosync() {
     for (transport, kind) in TRANSPORTS {
         for client in [ROOT, hacluster()] {
             let name = unique("files");
-            let theirs = c_server(&[&name, kind]);
-            let expected = with_client(client, &name, || files_of(theirs.pid(), &name));
+            let libqb = c_server(&[&name, kind]);
+            let expected = with_client(client, &name, || files_of(libqb.pid(), &name));
             let name = unique("files");
-            let ours = our_server(ROOT, &name, transport, corosync);
-            let found = with_client(client, &name, || files_of(ours.pid(), &name));
+            let systole = systole_server(ROOT, &name, transport, corosync);
+            let found = with_client(client, &name, || files_of(systole.pid(), &name));
             assert_eq!(found, expected, "{transport:?}, client {client:?}");
             let (uid, gid, mode, _) = found["folder"];
             assert_eq!((uid, gid, mode & 0o7777), (client.uid, client.gid, 0o770));
@@ -101,7 +100,7 @@ fn everybody_who_may_is_served_over_both_transports() {
     for (transport, _) in TRANSPORTS {
         for server in [ROOT, hacluster()] {
             let name = unique("serve");
-            let _server = our_server(server, &name, transport, pacemaker);
+            let _server = systole_server(server, &name, transport, pacemaker);
             for client in [ROOT, hacluster(), member()] {
                 let args = ["-u", &client.spec(), &name, "20000", "echo", "100", "10", "5000"];
                 let lines = c_client(&args).finish();
@@ -122,11 +121,11 @@ fn strangers_are_refused_before_any_file_is_theirs() {
             [(ROOT, pacemaker as fn() -> Rule), (hacluster(), pacemaker), (ROOT, corosync)]
         {
             let name = unique("stranger");
-            let server = our_server(server, &name, transport, rule);
+            let server = systole_server(server, &name, transport, rule);
             let lines =
-                c_client(&["-u", &STRANGER.spec(), &name, "20000", "echo", "1", "1"]).finish();
+                c_client(&["-u", &UNKNOWN_USER.spec(), &name, "20000", "echo", "1", "1"]).finish();
             assert_eq!(lines, ["connect failed 13"]);
-            assert!(folders_of(server.pid()).is_empty());
+            assert!(directories_of(server.pid()).is_empty());
         }
     }
 }
@@ -134,7 +133,7 @@ fn strangers_are_refused_before_any_file_is_theirs() {
 #[test]
 fn a_supplementary_group_counts_as_with_each_reference() {
     let name = unique("corosync");
-    let _server = our_server(ROOT, &name, Transport::Shm, corosync);
+    let _server = systole_server(ROOT, &name, Transport::Shm, corosync);
     let lines = c_client(&["-u", &member().spec(), &name, "20000", "connect"]).finish();
     assert_eq!(lines, ["connect failed 13"], "corosync looks at the primary group alone");
     let lines = c_client(&["-u", &hacluster().spec(), &name, "20000", "connect"]).finish();
@@ -145,14 +144,14 @@ fn a_supplementary_group_counts_as_with_each_reference() {
 fn the_descriptor_shows_the_server_as_pacemaker_asks_it() {
     for user in [ROOT, hacluster()] {
         let name = unique("cred");
-        let server = our_server(user, &name, Transport::Shm, pacemaker);
+        let server = systole_server(user, &name, Transport::Shm, pacemaker);
         let lines = c_client(&[&name, "20000", "peercred"]).finish();
         let who = format!("{} {} {}", server.pid(), user.uid, user.gid);
         assert_eq!(lines[1..3], [format!("descriptor {who}"), format!("auth {who}")]);
         let name = unique("cred");
-        let server = our_server(user, &name, Transport::Socket, pacemaker);
+        let server = systole_server(user, &name, Transport::Socket, pacemaker);
         let lines = c_client(&[&name, "20000", "peercred"]).finish();
-        // The event socket has no such credentials, with the C library's server neither.
+        // The event socket has no peer credentials, with libqb's server either.
         let who = format!("{} {} {}", server.pid(), user.uid, user.gid);
         assert_eq!(lines[1..3], ["descriptor 0 -1 -1".to_string(), format!("auth {who}")]);
     }
@@ -162,14 +161,14 @@ fn the_descriptor_shows_the_server_as_pacemaker_asks_it() {
 fn the_rule_sees_who_the_client_is() {
     let name = unique("who");
     let service = Service::start(config(&name, Transport::Shm), qb_ipc::allow_all());
-    for user in [ROOT, hacluster(), member(), STRANGER] {
+    for user in [ROOT, hacluster(), member(), UNKNOWN_USER] {
         c_client(&["-u", &user.spec(), &name, "20000", "connect"]).finish();
         service.wait_for(|entry| matches!(entry, crate::support::Log::Accepted(_, uid, gid) if (*uid, *gid) == (user.uid, user.gid)));
     }
 }
 
-/// Our blocking client as `user`, in one word.
-fn our_client(user: User, name: &str) -> String {
+/// Connects Systole's blocking client as `user`, and returns the outcome as text.
+fn systole_client(user: User, name: &str) -> String {
     let mut options = options(20_000);
     options.expect = Expectation::RootOr { uid: hacluster().uid, gid: u32::MAX };
     let client = run_as(user, |_| match BlockingClient::connect_with(name, &options) {
@@ -188,15 +187,15 @@ fn our_client_is_served_as_anybody_who_may() {
     let auth = format!("-1:{}:660", haclient());
     for (transport, kind) in TRANSPORTS {
         for server in [ROOT, hacluster()] {
-            let theirs_name = unique("client");
-            let _theirs = c_server(&["-u", &server.spec(), "-a", &auth, &theirs_name, kind]);
-            let ours_name = unique("client");
-            let _ours = our_server(server, &ours_name, transport, pacemaker);
-            for name in [&theirs_name, &ours_name] {
+            let libqb_name = unique("client");
+            let _libqb_server = c_server(&["-u", &server.spec(), "-a", &auth, &libqb_name, kind]);
+            let systole_name = unique("client");
+            let _systole_server = systole_server(server, &systole_name, transport, pacemaker);
+            for name in [&libqb_name, &systole_name] {
                 for user in [ROOT, hacluster(), member()] {
-                    assert_eq!(our_client(user, name), "served", "{name} {server:?} {user:?}");
+                    assert_eq!(systole_client(user, name), "served", "{name} {server:?} {user:?}");
                 }
-                assert_eq!(our_client(STRANGER, name), "errno 13", "{name} {server:?}");
+                assert_eq!(systole_client(UNKNOWN_USER, name), "errno 13", "{name} {server:?}");
             }
         }
     }

@@ -1,13 +1,12 @@
-//! Nodes with lives, clocks that jump, a network that loses, delays and doubles,
-//! and somebody who has recorded everything and plays it again.
+//! A seeded campaign with restarting senders, clocks that jump, a network that loses, delays and
+//! duplicates datagrams, and replays of everything that was sent.
 //!
-//! `cargo test -p datagram-guard` plants the mistakes of
-//! docs/spec/crypto.md, each of which must be found.
+//! It must also detect each mutant of `docs/spec/crypto.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use datagram_guard::{Gate, Life, Stamp, Stamper};
+use datagram_guard::{DatagramFilter, Life, Stamp, Stamper};
 use sansio::cluster::Node;
 use sansio::{Mono, Rng};
 
@@ -24,53 +23,53 @@ struct Sender {
 
 impl Sender {
     fn new(node: Node, clock: u64) -> Self {
-        let life = Life::begin(node, None, clock).unwrap();
-        Self { node, disk: Some(life.bytes()), clock, stamper: life.is_stored() }
+        let incarnation = Life::begin(node, None, clock).unwrap();
+        Self { node, disk: Some(incarnation.bytes()), clock, stamper: incarnation.is_stored() }
     }
 
-    /// A new life; before its start is on disk it may die, again and again.
+    /// Starts a new incarnation. The process may crash repeatedly before its start is on disk.
     fn restart(&mut self, rng: &mut Rng) {
         self.clock = if rng.chance(500) { rng.below(1 << 40) } else { self.clock + 1 };
         loop {
             let stored = self.disk.as_ref().map(<[u8; 8]>::as_slice);
-            let life = Life::begin(self.node, stored, self.clock).unwrap();
+            let incarnation = Life::begin(self.node, stored, self.clock).unwrap();
             if rng.chance(300) {
                 continue;
             }
-            self.disk = Some(life.bytes());
-            self.stamper = life.is_stored();
+            self.disk = Some(incarnation.bytes());
+            self.stamper = incarnation.is_stored();
             return;
         }
     }
 }
 
-/// A receiver, and what an omniscient witness knows of it.
+/// A receiver, and the checker's complete record of what it has accepted.
 struct Receiver {
-    gate: Gate,
-    taken: BTreeSet<(Node, u64, u64)>,
-    lives: BTreeMap<Node, u64>,
+    filter: DatagramFilter,
+    accepted: BTreeSet<(Node, u64, u64)>,
+    latest_starts: BTreeMap<Node, u64>,
 }
 
 impl Receiver {
     fn new() -> Self {
-        let gate = Gate::new(Node(99), IpAddr::from([10, 0, 0, 99]));
-        Self { gate, taken: BTreeSet::new(), lives: BTreeMap::new() }
+        let filter = DatagramFilter::new(Node(99), IpAddr::from([10, 0, 0, 99]));
+        Self { filter, accepted: BTreeSet::new(), latest_starts: BTreeMap::new() }
     }
 
-    /// Whether it was taken; an error when that breaks a rule.
+    /// Returns whether the datagram was accepted, or an error if that violates a requirement.
     fn receive(&mut self, stamp: Stamp) -> Result<bool, String> {
         let from = IpAddr::from([10, 0, 0, 1]);
-        if self.gate.judge(Mono(1), from, Ok(stamp)).is_err() {
+        if self.filter.check(Mono(1), from, Ok(stamp)).is_err() {
             return Ok(false);
         }
-        if !self.taken.insert((stamp.sender, stamp.start, stamp.counter)) {
+        if !self.accepted.insert((stamp.sender, stamp.start, stamp.counter)) {
             return Err(format!("{stamp:?} was taken twice"));
         }
-        let life = self.lives.entry(stamp.sender).or_insert(stamp.start);
-        if stamp.start < *life {
-            return Err(format!("{stamp:?} was taken after one of life {life}"));
+        let latest = self.latest_starts.entry(stamp.sender).or_insert(stamp.start);
+        if stamp.start < *latest {
+            return Err(format!("{stamp:?} was taken after one of life {latest}"));
         }
-        *life = stamp.start;
+        *latest = stamp.start;
         Ok(true)
     }
 }
@@ -80,9 +79,9 @@ struct World {
     senders: Vec<Sender>,
     receivers: Vec<Receiver>,
     /// Everything that was ever sent.
-    heard: Vec<Stamp>,
-    /// On its way, by receiver.
-    late: Vec<(usize, Stamp)>,
+    sent: Vec<Stamp>,
+    /// Delayed datagrams, with the index of their receiver.
+    delayed: Vec<(usize, Stamp)>,
 }
 
 impl World {
@@ -91,24 +90,25 @@ impl World {
         let senders = 1 + u32::try_from(rng.below(4)).unwrap();
         let senders = (1..=senders).map(|n| Sender::new(Node(n), rng.below(1 << 40))).collect();
         let receivers = vec![Receiver::new(), Receiver::new()];
-        Self { rng, senders, receivers, heard: Vec::new(), late: Vec::new() }
+        Self { rng, senders, receivers, sent: Vec::new(), delayed: Vec::new() }
     }
 
     fn pick(&mut self, len: usize) -> usize {
         usize::try_from(self.rng.below(len as u64)).unwrap()
     }
 
-    /// A burst of one sender. What comes in order must be taken, in whatever life.
+    /// Sends a burst from one sender. Datagrams that arrive in order must be accepted, even after a
+    /// restart.
     fn send(&mut self) -> Result<(), String> {
         let sender = self.pick(self.senders.len());
         let burst = if self.rng.chance(100) { 3000 } else { 1 + self.rng.below(20) };
         for _ in 0..burst {
             let stamp = self.senders[sender].stamper.next_stamp().unwrap();
-            self.heard.push(stamp);
+            self.sent.push(stamp);
             for at in 0..self.receivers.len() {
                 match self.rng.below(10) {
                     0 => {}
-                    1 => self.late.push((at, stamp)),
+                    1 => self.delayed.push((at, stamp)),
                     doubled => {
                         if !self.receivers[at].receive(stamp)? {
                             return Err(format!("{stamp:?} is new and was refused"));
@@ -124,9 +124,9 @@ impl World {
     }
 
     fn arrive_late(&mut self) -> Result<(), String> {
-        while !self.late.is_empty() && self.rng.chance(900) {
-            let which = self.pick(self.late.len());
-            let (at, stamp) = self.late.swap_remove(which);
+        while !self.delayed.is_empty() && self.rng.chance(900) {
+            let which = self.pick(self.delayed.len());
+            let (at, stamp) = self.delayed.swap_remove(which);
             self.receivers[at].receive(stamp)?;
         }
         Ok(())
@@ -134,12 +134,12 @@ impl World {
 
     fn replay(&mut self) -> Result<(), String> {
         for _ in 0..200 {
-            if self.heard.is_empty() {
+            if self.sent.is_empty() {
                 return Ok(());
             }
-            let recent = self.heard.len().min(if self.rng.chance(500) { 6000 } else { 1 << 30 });
+            let recent = self.sent.len().min(if self.rng.chance(500) { 6000 } else { 1 << 30 });
             let back = self.pick(recent);
-            let stamp = self.heard[self.heard.len() - 1 - back];
+            let stamp = self.sent[self.sent.len() - 1 - back];
             let at = self.pick(self.receivers.len());
             self.receivers[at].receive(stamp)?;
         }
@@ -155,7 +155,7 @@ impl World {
             1 if self.rng.chance(200) => {
                 let at = self.pick(self.receivers.len());
                 self.receivers[at] = Receiver::new();
-                self.late.clear();
+                self.delayed.clear();
             }
             1 | 2 => self.arrive_late()?,
             3 | 4 => self.replay()?,
@@ -165,10 +165,10 @@ impl World {
     }
 }
 
-/// One seed; the error names the rule that was broken.
+/// Runs one seed. The error describes the violation.
 fn campaign(seed: u64) -> Result<(), String> {
     let mut world = World::new(seed);
-    (0..STEPS).try_for_each(|_| world.step()).map_err(|why| format!("seed {seed}: {why}"))
+    (0..STEPS).try_for_each(|_| world.step()).map_err(|error| format!("seed {seed}: {error}"))
 }
 
 #[test]

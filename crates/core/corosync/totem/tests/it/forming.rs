@@ -1,29 +1,30 @@
-//! Rings form, break and come together again.
+//! Rings form, partition and merge.
 
 use sansio::cluster::Node;
 use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use totem::{ExitReason, Input};
 
-use crate::net::{Net, Seen};
+use crate::net::{Delivered, Net};
 
 fn ids(range: std::ops::RangeInclusive<u32>) -> Vec<u32> {
     range.collect()
 }
 
 fn last_regular(net: &Net, node: u32) -> Configuration {
-    let seen = net.peers[&Node(node)].seen.iter().rev();
-    seen.filter_map(|seen| match seen {
-        Seen::Configuration(c) if c.kind == ConfigurationKind::Regular => Some(c.clone()),
-        _ => None,
-    })
-    .next()
-    .expect("a configuration")
+    let delivered = net.peers[&Node(node)].delivered.iter().rev();
+    delivered
+        .filter_map(|delivered| match delivered {
+            Delivered::Configuration(c) if c.kind == ConfigurationKind::Regular => Some(c.clone()),
+            _ => None,
+        })
+        .next()
+        .expect("a configuration")
 }
 
 #[test]
 fn a_single_node_is_a_ring() {
     let mut net = Net::new(1, 1);
-    net.until(1_000, "alone", |net| net.stand(&[1]));
+    net.until(1_000, "alone", |net| net.is_ring(&[1]));
     let alone = last_regular(&net, 1);
     assert_eq!(alone.joined.into_iter().collect::<Vec<_>>(), [Node(1)]);
     net.run(10_000);
@@ -36,7 +37,7 @@ fn rings_of_many_sizes_form() {
         let mut net = Net::new(u64::from(count), count);
         net.form(&ids(1..=count));
         net.run(5_000);
-        assert!(net.stand(&ids(1..=count)), "{count} stay together:\n{}", net.describe());
+        assert!(net.is_ring(&ids(1..=count)), "{count} stay together:\n{}", net.describe());
         let text = format!("was formed. Members joined: {}", if count > 2 { "" } else { "1" });
         let logs = &net.peers[&Node(2)].logs;
         assert!(logs.iter().any(|line| line.contains(text.trim_end())), "{logs:?}");
@@ -65,7 +66,7 @@ fn a_clean_leave_needs_no_timeout() {
     net.input(Node(3), Input::Leave);
     assert_eq!(net.peers[&Node(3)].exit, Some(ExitReason::Left));
     net.kill(Node(3));
-    net.until(500, "the others go on at once", |net| net.stand(&[1, 2]));
+    net.until(500, "the others go on at once", |net| net.is_ring(&[1, 2]));
     let logs = &net.peers[&Node(1)].logs;
     assert!(!logs.iter().any(|l| l.starts_with("Failed to receive the leave")), "{logs:?}");
 }
@@ -76,12 +77,12 @@ fn partitions_form_rings_and_merge() {
         let mut net = Net::new(seed, 5);
         net.form(&[1, 2, 3, 4, 5]);
         net.partition(&[1, 2]);
-        net.until(30_000, "two rings", |net| net.stand(&[1, 2]) && net.stand(&[3, 4, 5]));
+        net.until(30_000, "two rings", |net| net.is_ring(&[1, 2]) && net.is_ring(&[3, 4, 5]));
         net.heal();
         net.form(&[1, 2, 3, 4, 5]);
-        let seen = &net.peers[&Node(1)].seen;
-        let transitional = seen.iter().rev().find_map(|seen| match seen {
-            Seen::Configuration(c) if c.kind == ConfigurationKind::Transitional => Some(c),
+        let delivered = &net.peers[&Node(1)].delivered;
+        let transitional = delivered.iter().rev().find_map(|delivered| match delivered {
+            Delivered::Configuration(c) if c.kind == ConfigurationKind::Transitional => Some(c),
             _ => None,
         });
         assert!(transitional.unwrap().members.contains(&Node(1)));
@@ -94,7 +95,7 @@ fn a_one_way_cut_ends_in_rings_and_heals() {
         let mut net = Net::new(seed, 3);
         net.form(&[1, 2, 3]);
         net.cuts.extend([(Node(1), Node(3)), (Node(2), Node(3))]);
-        net.until(60_000, "a ring without the deaf node", |net| net.stand(&[1, 2]));
+        net.until(60_000, "a ring without the deaf node", |net| net.is_ring(&[1, 2]));
         net.heal();
         net.form(&[1, 2, 3]);
     }
@@ -144,8 +145,8 @@ fn ring_ids_grow_over_restarts() {
     }
 }
 
-/// [TOTEM-3] No membership waits for a disk, and one that hangs for good costs
-/// its own node only.
+/// [TOTEM-3] No membership change waits for a disk, and a disk that hangs permanently affects only
+/// its own node.
 #[test]
 fn a_node_whose_disk_hangs_leaves_when_its_reservation_ends() {
     let mut net = Net::new(7, 3);
@@ -157,11 +158,11 @@ fn a_node_whose_disk_hangs_leaves_when_its_reservation_ends() {
         assert!(changes < 2_000, "the reservation never ends");
         net.partition(&[3]);
         net.until(60_000, "two go on", |net| {
-            net.peers[&Node(1)].exit.is_some() || net.stand(&[1, 2])
+            net.peers[&Node(1)].exit.is_some() || net.is_ring(&[1, 2])
         });
         net.heal();
         net.until(60_000, "three again", |net| {
-            net.peers[&Node(1)].exit.is_some() || net.stand(&[1, 2, 3])
+            net.peers[&Node(1)].exit.is_some() || net.is_ring(&[1, 2, 3])
         });
         changes += 1;
     }
@@ -202,7 +203,7 @@ fn a_fresh_node_whose_disk_hangs_joins_nobody_and_disturbs_nobody() {
     let waiting = &net.peers[&Node(3)];
     assert!(waiting.exit.is_none() && waiting.totem.members().is_none());
     assert!(waiting.logs.iter().any(|line| line.contains("Check the disk")), "{:?}", waiting.logs);
-    assert!(net.stand(&[1, 2]));
+    assert!(net.is_ring(&[1, 2]));
     assert_eq!(net.peers[&Node(1)].totem.ring_id(), ring);
 }
 
@@ -214,7 +215,7 @@ fn an_interface_that_goes_down_leaves_a_node_alone() {
     for other in [1, 2] {
         net.cuts.insert((Node(other), Node(3)));
     }
-    net.until(30_000, "apart", |net| net.stand(&[1, 2]) && net.stand(&[3]));
+    net.until(30_000, "apart", |net| net.is_ring(&[1, 2]) && net.is_ring(&[3]));
     net.heal();
     net.input(Node(3), Input::Interface { up: true });
     net.form(&[1, 2, 3]);
@@ -229,26 +230,26 @@ fn a_node_taken_off_the_list_is_left_out() {
         let timing = Box::new(net.timing.clone());
         net.input(Node(id), Input::Reconfigure { timing, nodes: nodes.clone() });
     }
-    net.until(60_000, "two are left", |net| net.stand(&[1, 2]));
-    // [TOTEM-15] The removed node must not go on counting the others' votes.
+    net.until(60_000, "two are left", |net| net.is_ring(&[1, 2]));
+    // [TOTEM-15] The removed node must not keep counting the others' votes.
     net.run(net.timing.token_ms.into());
     assert_eq!(last_regular(&net, 3).members, [Node(3)].into());
     net.run(20_000);
-    assert!(net.stand(&[1, 2]), "{}", net.describe());
+    assert!(net.is_ring(&[1, 2]), "{}", net.describe());
 }
 
 #[test]
 fn sixteen_nodes_form_in_foul_weather() {
     for seed in 0..5 {
         let mut net = Net::new(seed, 16);
-        net.weather.loss_per_mille = 20;
-        net.weather.duplication_per_mille = 20;
-        net.weather.jitter_us = 2_000;
+        net.faults.loss_per_mille = 20;
+        net.faults.duplication_per_mille = 20;
+        net.faults.jitter_us = 2_000;
         net.form(&ids(1..=16));
     }
 }
 
-/// [TOTEM-3] While nothing is durable no ring id is used, and none comes twice.
+/// [TOTEM-3] No ring ID is used before a reservation is durable, and none is used twice.
 pub(crate) fn ring_ids_are_durable_first() -> Result<(), String> {
     let mut net = Net::new(11, 1);
     net.form(&[1]);

@@ -1,5 +1,5 @@
-//! Datagrams that nobody should have sent: dropped and counted, no panic, and
-//! the ring goes on or forms again.
+//! Forged, mutated and replayed datagrams. They must not cause a panic, and the ring must continue
+//! or form again.
 
 use bytes::Bytes;
 use sansio::Rng;
@@ -9,11 +9,11 @@ use totem::Input;
 use crate::net::Net;
 use crate::order;
 
-/// Genuine datagrams of a life with everything in it.
-fn tape(seed: u64) -> Vec<Bytes> {
+/// Genuine datagrams from a run with packet loss, messages, a partition and a merge.
+fn capture_traffic(seed: u64) -> Vec<Bytes> {
     let mut net = Net::new(seed, 3);
-    net.tape = Some(Vec::new());
-    net.weather.loss_per_mille = 50;
+    net.capture = Some(Vec::new());
+    net.faults.loss_per_mille = 50;
     net.form(&[1, 2, 3]);
     for number in 0..30_u8 {
         net.submit(Node(1 + u32::from(number) % 3), false, vec![number; 800].into()).unwrap();
@@ -23,7 +23,7 @@ fn tape(seed: u64) -> Vec<Bytes> {
     net.run(8_000);
     net.heal();
     net.form(&[1, 2, 3]);
-    net.tape.take().unwrap()
+    net.capture.take().unwrap()
 }
 
 fn mutate(rng: &mut Rng, genuine: &Bytes) -> Bytes {
@@ -33,7 +33,7 @@ fn mutate(rng: &mut Rng, genuine: &Bytes) -> Bytes {
         1 => bytes.extend((0..rng.range(1, 64)).map(|_| 0xaa)),
         2 => bytes[..2].reverse(),
         3 => {
-            // Any field: a word that wraps.
+            // Overwrite a word with a boundary value.
             let at = usize::try_from(rng.below(bytes.len() as u64 / 4 + 1)).unwrap() * 4;
             let word = *rng.pick(&[0, 1, 0x7fff_ffff, 0x8000_0000, u32::MAX]).unwrap();
             let end = bytes.len().min(at + 4);
@@ -55,12 +55,12 @@ fn mutate(rng: &mut Rng, genuine: &Bytes) -> Bytes {
 #[test]
 fn mutated_and_repeated_datagrams_break_nothing() {
     for seed in 0..12 {
-        let tape = tape(seed);
+        let capture = capture_traffic(seed);
         let mut rng = Rng::new(seed);
         let mut net = Net::new(seed, 3);
         net.form(&[1, 2, 3]);
         for round in 0..2_000_u32 {
-            let genuine = rng.pick(&tape).unwrap();
+            let genuine = rng.pick(&capture).unwrap();
             let bytes = mutate(&mut rng, genuine);
             let node = Node(u32::try_from(rng.range(1, 3)).unwrap());
             net.input(node, Input::Datagram(bytes));
@@ -73,24 +73,24 @@ fn mutated_and_repeated_datagrams_break_nothing() {
         net.form(&[1, 2, 3]);
         let before = net.messages(1).len();
         net.submit(Node(2), false, vec![9; 5_000].into()).unwrap();
-        // A forged token may promise messages that nobody has: the ring then stands
-        // until fail_recv_const ends it.
+        // A forged token may claim messages that no member has. The ring then stalls until
+        // `fail_recv_const` is reached.
         net.until(600_000, "messages flow", |net| net.messages(1).len() > before);
     }
 }
 
-/// Fields of the current ring are forged, not of an old one: the hardest case.
+/// The hardest case: the mutated datagrams have the ID of the current ring.
 #[test]
 fn mutations_of_the_standing_ring_s_own_traffic() {
     for seed in 0..12 {
         let mut rng = Rng::new(seed);
         let mut net = Net::new(seed, 3);
-        net.tape = Some(Vec::new());
+        net.capture = Some(Vec::new());
         net.form(&[1, 2, 3]);
         for round in 0..3_000_u32 {
             let node = Node(u32::try_from(rng.range(1, 3)).unwrap());
-            let tape = net.tape.as_ref().unwrap();
-            let recent = &tape[tape.len().saturating_sub(20)..];
+            let capture = net.capture.as_ref().unwrap();
+            let recent = &capture[capture.len().saturating_sub(20)..];
             let genuine = rng.pick(recent).unwrap();
             let bytes = mutate(&mut rng, genuine);
             net.input(node, Input::Datagram(bytes));
@@ -102,26 +102,25 @@ fn mutations_of_the_standing_ring_s_own_traffic() {
         net.form(&[1, 2, 3]);
         let before = net.messages(1).len();
         net.submit(Node(2), false, vec![9; 5_000].into()).unwrap();
-        // A forged token may promise messages that nobody has: the ring then stands
-        // until fail_recv_const ends it.
+        // A forged token may claim messages that no member has. The ring then stalls until
+        // `fail_recv_const` is reached.
         net.until(600_000, "messages flow", |net| net.messages(1).len() > before);
     }
 }
 
-/// [TOTEM-2] Pure repetition changes nothing at all: no new membership, the
-/// same order.
+/// [TOTEM-2] Replayed datagrams change neither the membership nor the order.
 #[test]
 fn repeated_datagrams_of_the_standing_ring_change_nothing() {
     let mut net = Net::new(5, 3);
     net.form(&[1, 2, 3]);
     net.run(1_000);
-    net.tape = Some(Vec::new());
+    net.capture = Some(Vec::new());
     let ring = net.peers[&Node(1)].totem.ring_id();
     let mut rng = Rng::new(5);
     for number in 0..2_000_u32 {
         let node = Node(1 + number % 3);
         net.submit(node, false, number.to_le_bytes().to_vec().into()).unwrap();
-        let old = rng.pick(net.tape.as_ref().unwrap()).unwrap().clone();
+        let old = rng.pick(net.capture.as_ref().unwrap()).unwrap().clone();
         net.input(Node(1 + (number + 1) % 3), Input::Datagram(old));
         net.run(2);
     }
@@ -130,9 +129,8 @@ fn repeated_datagrams_of_the_standing_ring_change_nothing() {
     order::check(&net).unwrap();
 }
 
-/// [TOTEM-2] Fields that no member would ever take back out of the token: a
-/// forged count of messages in flight, a forged holder of the aru, requests
-/// that nobody can fulfil.
+/// [TOTEM-2] Values that no member would ever remove from the token: a forged `fcc` or `backlog`, a
+/// forged `aru_addr`, and retransmission requests that no member can answer.
 #[test]
 fn forged_tokens_do_not_stall_the_ring() {
     type Forge = fn(&mut Vec<u8>);
@@ -168,13 +166,13 @@ fn forged_tokens_do_not_stall_the_ring() {
     }
 }
 
-/// [TOTEM-13] A token that comes twice while it waits for messages is used once:
-/// else two messages would get one sequence.
+/// [TOTEM-13] A token that is duplicated while it lingers is used only once. Otherwise two messages
+/// would get the same sequence number.
 #[test]
 fn a_token_that_waits_is_not_used_again_when_it_is_repeated() {
     let mut net = Net::new(8, 3);
     net.form(&[1, 2, 3]);
-    net.weather.duplication_per_mille = 1_000;
+    net.faults.duplication_per_mille = 1_000;
     let ring = net.peers[&Node(1)].totem.ring_id();
     let mut rng = Rng::new(8);
     for number in 0..3_000_u32 {
@@ -190,14 +188,14 @@ fn a_token_that_waits_is_not_used_again_when_it_is_repeated() {
     order::check(&net).unwrap();
 }
 
-/// [TOTEM-2] One forged join that has seen the last ring sequence there is
-/// leaves room for rings, now and after a restart.
+/// [TOTEM-2] A forged join with the highest valid ring sequence does not prevent new rings, even
+/// after a restart.
 #[test]
 fn a_join_from_the_end_of_sequences_does_not_end_the_cluster() {
     let mut net = Net::new(7, 3);
-    net.tape = Some(Vec::new());
+    net.capture = Some(Vec::new());
     net.form(&[1, 2, 3]);
-    let genuine = net.tape.take().unwrap().into_iter().find(|bytes| bytes[3] == 3).unwrap();
+    let genuine = net.capture.take().unwrap().into_iter().find(|bytes| bytes[3] == 3).unwrap();
     let mut forged = genuine.to_vec();
     forged[25..33].copy_from_slice(&(1_u64 << 60).to_le_bytes());
     let from = forged[13];
@@ -211,17 +209,17 @@ fn a_join_from_the_end_of_sequences_does_not_end_the_cluster() {
     net.form(&[1, 2, 3]);
 }
 
-/// [TOTEM-2] Who is not a member sends nothing in its ring: what strangers begin
-/// would be kept for each of them, and forgotten with none.
+/// [TOTEM-2] Messages from nodes outside the ring are dropped. Their partial messages would never
+/// be freed.
 #[test]
 fn a_stranger_s_message_is_not_delivered() {
     let mut net = Net::new(9, 3);
-    net.tape = Some(Vec::new());
+    net.capture = Some(Vec::new());
     net.form(&[1, 2, 3]);
     net.submit(Node(2), false, vec![1; 10].into()).unwrap();
     net.until(5_000, "it comes", |net| net.messages(1).len() == 1);
-    let tape = net.tape.take().unwrap();
-    let mut forged = tape.iter().rfind(|bytes| bytes[3] == 1).unwrap().to_vec();
+    let capture = net.capture.take().unwrap();
+    let mut forged = capture.iter().rfind(|bytes| bytes[3] == 1).unwrap().to_vec();
     forged[5..9].copy_from_slice(&99_u32.to_le_bytes());
     let seq = u32::from_le_bytes(forged[17..21].try_into().unwrap()) + 1;
     forged[17..21].copy_from_slice(&seq.to_le_bytes());

@@ -1,4 +1,4 @@
-//! Rings of several cores in one process, and one shared with Corosync.
+//! Rings of several cores in one process, and rings that are shared with Corosync.
 
 mod forming;
 mod hostile;

@@ -55,7 +55,7 @@ fn a_full_queue_says_so_and_recovers() {
     assert_eq!(net.submit(Node(1), false, pattern(2 << 20)), Err(SubmitError::TooLong));
 }
 
-/// An idle ring's token rests, and a message wakes it at once.
+/// The token of an idle ring is held, and a new message releases it at once.
 #[test]
 fn the_token_of_an_idle_ring_is_held() {
     let mut net = Net::new(3, 3);
@@ -71,8 +71,8 @@ fn the_token_of_an_idle_ring_is_held() {
     assert!((net.now - start).as_millis() < 5, "took {:?}", net.now - start);
 }
 
-/// [TOTEM-14] Soon after a message the ring costs little, and whoever sends the next is
-/// not waited upon by a resting token.
+/// [TOTEM-14] Soon after a message the ring sends few datagrams, and the resting token does not
+/// delay the next sender.
 #[test]
 fn the_token_of_a_quiet_ring_rests() {
     for sender in 1..=3 {
@@ -118,7 +118,7 @@ fn a_lone_sender_needs_few_rotations_and_shuts_no_node_out() {
     for loss in [0, 20] {
         let mut net = Net::new(3, 3);
         net.form(&[1, 2, 3]);
-        (net.weather.loss_per_mille, net.weather.duplication_per_mille) = (loss, 100);
+        (net.faults.loss_per_mille, net.faults.duplication_per_mille) = (loss, 100);
         let tokens = |net: &Net| net.peers[&Node(2)].totem.stats().orf_token_rx;
         let before = tokens(&net);
         for number in 0..400 {
@@ -140,7 +140,7 @@ fn a_lone_sender_needs_few_rotations_and_shuts_no_node_out() {
     }
 }
 
-/// The token waits for somebody who sends many, and not longer than that pays.
+/// [TOTEM-13] The token waits briefly for a busy client, unless a visit's worth is already queued.
 #[test]
 fn messages_that_are_expected_share_a_round() {
     let round = |expects_more: bool, len: usize| {
@@ -163,8 +163,8 @@ fn messages_that_are_expected_share_a_round() {
     assert_eq!(round(true, 40_000), round(false, 40_000), "a full visit waits for nothing");
 }
 
-/// A message that is under way when the membership changes arrives at those
-/// who were there from its beginning, and disturbs nobody else.
+/// A message that is in progress at a membership change reaches the nodes that were members from
+/// its beginning, and does not affect the others.
 #[test]
 fn a_message_survives_a_membership_change() {
     for seed in 0..30 {
@@ -182,7 +182,7 @@ fn a_message_survives_a_membership_change() {
     }
 }
 
-/// A node that cannot receive goes away by itself, and the others go on.
+/// A node that fails to receive forms its own ring, and the others continue.
 #[test]
 fn a_node_that_fails_to_receive_goes_alone() {
     let mut net = Net::new(4, 3);
@@ -192,12 +192,12 @@ fn a_node_that_fails_to_receive_goes_alone() {
         net.boot(Node(id), None);
     }
     net.form(&[1, 2, 3]);
-    net.deaf = Some((Node(3), 1));
+    net.drop_type = Some((Node(3), 1));
     net.submit(Node(1), false, pattern(10)).unwrap();
     net.until(60_000, "it notices", |net| {
         net.peers[&Node(3)].logs.iter().any(|line| line == "FAILED TO RECEIVE")
     });
     net.until(5_000, "apart", |net| {
-        net.stand(&[1, 2]) && net.peers[&Node(3)].totem.members() == Some(&[Node(3)].into())
+        net.is_ring(&[1, 2]) && net.peers[&Node(3)].totem.members() == Some(&[Node(3)].into())
     });
 }

@@ -1,5 +1,4 @@
-//! Each planted mistake is found: `cargo test -p totem`.
-//! Those of TOTEM-7 and TOTEM-8 are found beside the code.
+//! Checks that the tests detect each mutant. Those of TOTEM-7 and TOTEM-8 have unit tests.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

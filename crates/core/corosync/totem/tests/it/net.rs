@@ -1,5 +1,4 @@
-//! A network in memory: cores, virtual time, and what can happen to datagrams,
-//! all from one seed. Knows nothing of the protocol.
+//! An in-memory network of cores with virtual time and datagram faults, determined by one seed.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -11,34 +10,34 @@ use sansio::edge::PersistId;
 use sansio::{Core, Inspect, Mono, Now, Rng};
 use totem::{Class, Config, ExitReason, Group, Input, Output, SubmitError, Timing, To, Totem};
 
-/// What a node's services saw.
+/// What a node has delivered to its services.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Seen {
+pub(crate) enum Delivered {
     Configuration(Configuration),
     Message(Node, Bytes),
 }
 
-/// What the network does to datagrams.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Weather {
+pub(crate) struct NetworkFaults {
     pub(crate) loss_per_mille: u32,
     pub(crate) duplication_per_mille: u32,
-    /// Delays up to this, so that datagrams overtake each other.
+    /// The maximum random delay, which reorders datagrams.
     pub(crate) jitter_us: u64,
 }
 
 pub(crate) struct Peer {
     pub(crate) totem: Totem,
-    pub(crate) seen: Vec<Seen>,
+    pub(crate) delivered: Vec<Delivered>,
     pub(crate) logs: Vec<String>,
     pub(crate) exit: Option<ExitReason>,
     pub(crate) disk: Option<Vec<u8>>,
-    /// Whether writes never end.
+    /// Whether writes never complete.
     pub(crate) disk_hangs: bool,
     writes: BTreeMap<PersistId, Vec<u8>>,
     frozen: Option<Mono>,
-    parked: VecDeque<Bytes>,
-    /// Who has passed the barrier of the last configuration.
+    socket_buffer: VecDeque<Bytes>,
+    /// The synchronization in progress: the ring sequence, the members, and those that have passed
+    /// the barrier.
     barrier: Option<(u64, BTreeSet<Node>, BTreeSet<Node>)>,
     pub(crate) max_level: Option<totem::QueueLevel>,
 }
@@ -51,22 +50,22 @@ enum Event {
 pub(crate) struct Net {
     pub(crate) now: Mono,
     pub(crate) peers: BTreeMap<Node, Peer>,
-    pub(crate) weather: Weather,
-    /// What is done to the next token on its way.
+    pub(crate) faults: NetworkFaults,
+    /// Modifies the next token that is sent.
     pub(crate) forge: Option<fn(&mut Vec<u8>)>,
-    /// A node that gets no messages of a type (the fourth byte).
-    pub(crate) deaf: Option<(Node, u8)>,
-    /// Whether the disks of nodes that start never answer.
+    /// A node that receives no messages of one type (the fourth byte of the header).
+    pub(crate) drop_type: Option<(Node, u8)>,
+    /// Whether writes never complete on nodes that start from now on.
     pub(crate) new_disks_hang: bool,
-    /// Directions in which nothing passes.
+    /// The directions, as (from, to), in which all datagrams are lost.
     pub(crate) cuts: BTreeSet<(Node, Node)>,
     pub(crate) rng: Rng,
     pub(crate) timing: Timing,
     pub(crate) max_message_len: usize,
     events: BTreeMap<(Mono, u64), Event>,
-    number: u64,
-    /// Every datagram sent, when a test wants to use it again.
-    pub(crate) tape: Option<Vec<Bytes>>,
+    last_event_id: u64,
+    /// If set, records every datagram that is sent.
+    pub(crate) capture: Option<Vec<Bytes>>,
     pub(crate) datagrams: u64,
 }
 
@@ -78,17 +77,17 @@ impl Net {
         let mut net = Self {
             now: Mono(1_000_000_000),
             peers: BTreeMap::new(),
-            weather: Weather { jitter_us: 100, ..Weather::default() },
+            faults: NetworkFaults { jitter_us: 100, ..NetworkFaults::default() },
             forge: None,
-            deaf: None,
+            drop_type: None,
             new_disks_hang: false,
             cuts: BTreeSet::new(),
             rng: Rng::new(seed),
             timing: Timing::of_token(1000),
             max_message_len: (1 << 20) + (16 << 10),
             events: BTreeMap::new(),
-            number: 0,
-            tape: None,
+            last_event_id: 0,
+            capture: None,
             datagrams: 0,
         };
         for id in 1..=count {
@@ -97,7 +96,7 @@ impl Net {
         net
     }
 
-    /// Starts a node with what is on its disk.
+    /// Starts a node with this content of its ring ID file.
     pub(crate) fn boot(&mut self, node: Node, disk: Option<Vec<u8>>) {
         let config = Config {
             timing: self.timing.clone(),
@@ -109,14 +108,14 @@ impl Net {
         let totem = Totem::new(self.now(), config);
         let peer = Peer {
             totem,
-            seen: Vec::new(),
+            delivered: Vec::new(),
             logs: Vec::new(),
             exit: None,
             disk,
             disk_hangs: self.new_disks_hang,
             writes: BTreeMap::new(),
             frozen: None,
-            parked: VecDeque::new(),
+            socket_buffer: VecDeque::new(),
             barrier: None,
             max_level: None,
         };
@@ -124,7 +123,7 @@ impl Net {
         self.input(node, Input::Interface { up: true });
     }
 
-    /// Kills a node; its disk remains.
+    /// Kills a node, and returns its ring ID file.
     pub(crate) fn kill(&mut self, node: Node) -> Option<Vec<u8>> {
         self.peers.remove(&node).and_then(|peer| peer.disk)
     }
@@ -141,13 +140,13 @@ impl Net {
         let ms = u64::try_from((now - since).as_millis()).unwrap();
         self.run_timers(node);
         self.input(node, Input::Paused { ms });
-        let parked = std::mem::take(&mut self.peer(node).parked);
-        for bytes in parked {
+        let socket_buffer = std::mem::take(&mut self.peer(node).socket_buffer);
+        for bytes in socket_buffer {
             self.input(node, Input::Datagram(bytes));
         }
     }
 
-    /// Cuts the network in two.
+    /// Partitions the network between the nodes in `one` and the rest.
     pub(crate) fn partition(&mut self, one: &[u32]) {
         let (inside, outside): (Vec<Node>, Vec<Node>) =
             self.peers.keys().partition(|node| one.contains(&node.0));
@@ -178,8 +177,8 @@ impl Net {
         bytes: Bytes,
     ) -> Result<(), SubmitError> {
         let now = self.now();
-        let place = (Group::Services, Class::Ordinary, safe);
-        let result = self.peer(node).totem.submit(now, place, bytes);
+        let options = (Group::Services, Class::Ordinary, safe);
+        let result = self.peer(node).totem.submit(now, options, bytes);
         self.drain(node);
         result
     }
@@ -225,7 +224,7 @@ impl Net {
             }
             Output::Deliver(delivery) => {
                 if delivery.group == Group::Services {
-                    peer.seen.push(Seen::Message(delivery.from, delivery.bytes));
+                    peer.delivered.push(Delivered::Message(delivery.from, delivery.bytes));
                 } else if let Some((seq, _, passed)) = &mut peer.barrier
                     && delivery.bytes[BARRIER.len()..] == seq.to_le_bytes()
                 {
@@ -237,12 +236,12 @@ impl Net {
                     let members = configuration.members.clone();
                     peer.barrier = Some((configuration.ring.seq, members, BTreeSet::new()));
                     let bytes = [BARRIER, &configuration.ring.seq.to_le_bytes()].concat().into();
-                    peer.seen.push(Seen::Configuration(configuration));
-                    let place = (Group::Sync, Class::Sync, false);
+                    peer.delivered.push(Delivered::Configuration(configuration));
+                    let options = (Group::Sync, Class::Sync, false);
                     let now = Now { mono: self.now, ..Now::default() };
-                    peer.totem.submit(now, place, bytes).unwrap();
+                    peer.totem.submit(now, options, bytes).unwrap();
                 } else {
-                    peer.seen.push(Seen::Configuration(configuration));
+                    peer.delivered.push(Delivered::Configuration(configuration));
                 }
             }
             Output::Level(level) => peer.max_level = peer.max_level.max(Some(level)),
@@ -258,7 +257,7 @@ impl Net {
         let all = |b: &(u64, BTreeSet<Node>, BTreeSet<Node>)| b.1 == b.2;
         if peer.barrier.as_ref().is_some_and(all) {
             peer.barrier = None;
-            // At once, as a composed service does: not after other timers.
+            // The daemon also signals this immediately, before any other timer runs.
             peer.totem.handle(now, Input::SyncDone);
             self.drain(node);
         }
@@ -273,8 +272,8 @@ impl Net {
             forge(&mut forged);
             bytes = forged.into();
         }
-        if let Some(tape) = &mut self.tape {
-            tape.push(bytes.clone());
+        if let Some(capture) = &mut self.capture {
+            capture.push(bytes.clone());
         }
         let targets: Vec<Node> = match to {
             To::All | To::Ring => self.peers.keys().copied().filter(|n| *n != from).collect(),
@@ -282,24 +281,24 @@ impl Net {
         };
         for target in targets {
             self.datagrams += 1;
-            let deaf = self.deaf == Some((target, bytes[3]));
-            if deaf
+            let drop_type = self.drop_type == Some((target, bytes[3]));
+            if drop_type
                 || self.cuts.contains(&(from, target))
-                || self.rng.chance(self.weather.loss_per_mille)
+                || self.rng.chance(self.faults.loss_per_mille)
             {
                 continue;
             }
-            let copies = 1 + u32::from(self.rng.chance(self.weather.duplication_per_mille));
+            let copies = 1 + u32::from(self.rng.chance(self.faults.duplication_per_mille));
             for _ in 0..copies {
-                let delay = Duration::from_micros(50 + self.rng.below(self.weather.jitter_us + 1));
+                let delay = Duration::from_micros(50 + self.rng.below(self.faults.jitter_us + 1));
                 self.schedule(delay, Event::Datagram(target, bytes.clone()));
             }
         }
     }
 
     fn schedule(&mut self, delay: Duration, event: Event) {
-        self.number += 1;
-        self.events.insert((self.now + delay, self.number), event);
+        self.last_event_id += 1;
+        self.events.insert((self.now + delay, self.last_event_id), event);
     }
 
     fn next_at(&self) -> Option<Mono> {
@@ -309,7 +308,7 @@ impl Net {
         [timers, event].into_iter().flatten().min()
     }
 
-    /// Lets the next thing happen, if it is due before `end`.
+    /// Runs the next timers and events, if they are due by `end`.
     fn step(&mut self, end: Mono) -> bool {
         let Some(at) = self.next_at().filter(|at| *at <= end) else { return false };
         self.now = self.now.max(at);
@@ -320,7 +319,7 @@ impl Net {
         while let Some(entry) = self.events.first_entry().filter(|e| e.key().0 <= self.now) {
             match entry.remove() {
                 Event::Datagram(node, bytes) => match self.peers.get_mut(&node) {
-                    Some(peer) if peer.frozen.is_some() => peer.parked.push_back(bytes),
+                    Some(peer) if peer.frozen.is_some() => peer.socket_buffer.push_back(bytes),
                     Some(_) => self.input(node, Input::Datagram(bytes)),
                     None => {}
                 },
@@ -336,7 +335,6 @@ impl Net {
         true
     }
 
-    /// Runs for a while.
     pub(crate) fn run(&mut self, ms: u64) {
         self.run_us(ms * 1000);
     }
@@ -355,8 +353,8 @@ impl Net {
         }
     }
 
-    /// Whether these nodes stand in one ring of just them.
-    pub(crate) fn stand(&self, nodes: &[u32]) -> bool {
+    /// Whether exactly these nodes form one ring, and have completed its synchronization.
+    pub(crate) fn is_ring(&self, nodes: &[u32]) -> bool {
         let set: BTreeSet<Node> = nodes.iter().map(|id| Node(*id)).collect();
         let rings: BTreeSet<_> = set.iter().map(|n| self.peers[n].totem.ring_id()).collect();
         rings.len() == 1
@@ -367,16 +365,17 @@ impl Net {
     }
 
     pub(crate) fn form(&mut self, nodes: &[u32]) {
-        self.until(60_000, &format!("a ring of {nodes:?}"), |net| net.stand(nodes));
+        self.until(60_000, &format!("a ring of {nodes:?}"), |net| net.is_ring(nodes));
     }
 
     pub(crate) fn messages(&self, node: u32) -> Vec<(Node, Bytes)> {
-        let seen = self.peers[&Node(node)].seen.iter();
-        seen.filter_map(|seen| match seen {
-            Seen::Message(from, bytes) => Some((*from, bytes.clone())),
-            Seen::Configuration(_) => None,
-        })
-        .collect()
+        let delivered = self.peers[&Node(node)].delivered.iter();
+        delivered
+            .filter_map(|delivered| match delivered {
+                Delivered::Message(from, bytes) => Some((*from, bytes.clone())),
+                Delivered::Configuration(_) => None,
+            })
+            .collect()
     }
 
     pub(crate) fn describe(&self) -> String {

@@ -1,4 +1,4 @@
-//! [TOTEM-17] [TOTEM-18] Rings in which one node has another nodelist.
+//! [TOTEM-17] [TOTEM-18] Rings in which one node has a different nodelist.
 
 use bytes::Bytes;
 use sansio::cluster::Node;
@@ -33,13 +33,13 @@ fn assert_undisturbed_until_repaired(mut net: Net, members: &[u32], stale: u32) 
     let longest = longest_delivery_ms(&mut net, members);
     assert!(longest < 300, "stale node {stale}: a message took {longest} ms\n{}", net.describe());
     assert!(rings(&net) - before < 25, "stale node {stale}: {} rings", rings(&net) - before);
-    net.until(300, "the old members", |net| net.stand(members));
+    net.until(300, "the old members", |net| net.is_ring(members));
     net.heal();
     net.input(
         Node(stale),
         Input::Reconfigure { timing: Box::new(net.timing.clone()), nodes: None },
     );
-    net.until(12_000, "all four", |net| net.stand(&[1, 2, 3, 4]));
+    net.until(12_000, "all four", |net| net.is_ring(&[1, 2, 3, 4]));
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! What all must agree on: the order of messages, and which of them nodes that
-//! go together have delivered when they go on.
+//! Total order and virtual synchrony: all nodes deliver in one order, and nodes that move together
+//! to the next ring have delivered the same messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,63 +8,68 @@ use sansio::Rng;
 use sansio::cluster::ring::ConfigurationKind;
 use sansio::cluster::{Node, RingId};
 
-use crate::net::{Net, Seen};
+use crate::net::{Delivered, Net};
 
 type Message = (Node, Bytes);
 
-/// One node's life in one ring: its messages, and how it went on.
-struct Stay {
+/// What one node delivered in one ring.
+struct RingTenure {
     node: Node,
-    /// The rings it was in before.
-    before: Vec<RingId>,
+    earlier_rings: Vec<RingId>,
     messages: Vec<Message>,
+    /// The node's next ring, and the members of the transitional configuration before it.
     next: Option<(RingId, BTreeSet<Node>)>,
 }
 
-/// Cuts what the nodes saw into stays, by ring.
-fn stays(net: &Net) -> BTreeMap<RingId, Vec<Stay>> {
-    let mut rings: BTreeMap<RingId, Vec<Stay>> = BTreeMap::new();
+/// Splits each node's deliveries at its regular configurations, and groups the parts by ring.
+fn tenures(net: &Net) -> BTreeMap<RingId, Vec<RingTenure>> {
+    let mut rings: BTreeMap<RingId, Vec<RingTenure>> = BTreeMap::new();
     for (node, peer) in &net.peers {
         let mut current: Option<RingId> = None;
-        let mut before = Vec::new();
+        let mut earlier_rings = Vec::new();
         let mut messages = Vec::new();
-        let mut together = BTreeSet::new();
-        for seen in &peer.seen {
-            match seen {
-                Seen::Message(from, bytes) => messages.push((*from, bytes.clone())),
-                Seen::Configuration(c) if c.kind == ConfigurationKind::Transitional => {
-                    together = c.members.clone();
+        let mut transitional_members = BTreeSet::new();
+        for delivered in &peer.delivered {
+            match delivered {
+                Delivered::Message(from, bytes) => messages.push((*from, bytes.clone())),
+                Delivered::Configuration(c) if c.kind == ConfigurationKind::Transitional => {
+                    transitional_members = c.members.clone();
                 }
-                Seen::Configuration(c) => {
+                Delivered::Configuration(c) => {
                     let messages = std::mem::take(&mut messages);
                     if let Some(ring) = current {
-                        let next = Some((c.ring, together.clone()));
-                        let before = before.clone();
-                        let stay = Stay { node: *node, before, messages, next };
-                        rings.entry(ring).or_default().push(stay);
+                        let next = Some((c.ring, transitional_members.clone()));
+                        let earlier_rings = earlier_rings.clone();
+                        let tenure = RingTenure { node: *node, earlier_rings, messages, next };
+                        rings.entry(ring).or_default().push(tenure);
                     }
-                    before.extend(current.replace(c.ring));
+                    earlier_rings.extend(current.replace(c.ring));
                 }
             }
         }
         if let Some(ring) = current {
-            rings.entry(ring).or_default().push(Stay { node: *node, before, messages, next: None });
+            rings.entry(ring).or_default().push(RingTenure {
+                node: *node,
+                earlier_rings,
+                messages,
+                next: None,
+            });
         }
     }
     rings
 }
 
-/// The oracle: total order in each ring, no repetition, and virtual synchrony.
+/// The checker: total order in each ring, no duplicates, and virtual synchrony.
 pub(crate) fn check(net: &Net) -> Result<(), String> {
-    for (ring, stays) in stays(net) {
-        for stay in &stays {
-            let distinct: BTreeSet<&Message> = stay.messages.iter().collect();
-            if distinct.len() != stay.messages.len() {
-                return Err(format!("{} delivers twice in {ring}", stay.node));
+    for (ring, tenures) in tenures(net) {
+        for tenure in &tenures {
+            let distinct: BTreeSet<&Message> = tenure.messages.iter().collect();
+            if distinct.len() != tenure.messages.len() {
+                return Err(format!("{} delivers twice in {ring}", tenure.node));
             }
         }
-        for a in &stays {
-            for b in &stays {
+        for a in &tenures {
+            for b in &tenures {
                 same_order(ring, a, b)?;
                 same_messages(ring, a, b)?;
             }
@@ -73,17 +78,18 @@ pub(crate) fn check(net: &Net) -> Result<(), String> {
     Ok(())
 }
 
-fn same_order(ring: RingId, a: &Stay, b: &Stay) -> Result<(), String> {
-    let place: BTreeMap<&Message, usize> =
+fn same_order(ring: RingId, a: &RingTenure, b: &RingTenure) -> Result<(), String> {
+    let positions_in_b: BTreeMap<&Message, usize> =
         b.messages.iter().enumerate().map(|(i, m)| (m, i)).collect();
-    let places: Vec<usize> = a.messages.iter().filter_map(|m| place.get(m).copied()).collect();
-    if places.is_sorted() {
+    let positions: Vec<usize> =
+        a.messages.iter().filter_map(|m| positions_in_b.get(m).copied()).collect();
+    if positions.is_sorted() {
         return Ok(());
     }
     Err(format!("{} and {} differ in the order of {ring}", a.node, b.node))
 }
 
-fn same_messages(ring: RingId, a: &Stay, b: &Stay) -> Result<(), String> {
+fn same_messages(ring: RingId, a: &RingTenure, b: &RingTenure) -> Result<(), String> {
     let (Some((next_a, with_a)), Some((next_b, with_b))) = (&a.next, &b.next) else {
         return Ok(());
     };
@@ -91,21 +97,21 @@ fn same_messages(ring: RingId, a: &Stay, b: &Stay) -> Result<(), String> {
     if go_together && with_a != with_b {
         return Err(format!("{} and {} differ in who leaves {ring}", a.node, b.node));
     }
-    if go_together && begun_here(a, b) != begun_here(b, a) {
+    if go_together && comparable_messages(a, b) != comparable_messages(b, a) {
         let lens = (a.messages.len(), b.messages.len());
         return Err(format!("{} and {} leave {ring} with {lens:?} messages", a.node, b.node));
     }
     Ok(())
 }
 
-/// The messages of `a` that also `b` could have seen from their beginning: when
-/// they have been in different rings, the first message of a sender may be the end
-/// of one that began before, if it is longer than a frame.
-fn begun_here<'a>(a: &'a Stay, b: &Stay) -> Vec<&'a Message> {
+/// The messages of `a` that `b` must have delivered too. If the two nodes come from different
+/// rings, a sender's first message may have begun before `b` was a member, provided that it is long
+/// enough to be fragmented.
+fn comparable_messages<'a>(a: &'a RingTenure, b: &RingTenure) -> Vec<&'a Message> {
     let mut senders = BTreeSet::new();
     let counts = |message: &&Message| {
         let first = senders.insert(message.0);
-        let older = first && a.before != b.before && message.1.len() > 64;
+        let older = first && a.earlier_rings != b.earlier_rings && message.1.len() > 64;
         !older || b.messages.contains(message)
     };
     a.messages.iter().filter(counts).collect()
@@ -117,17 +123,17 @@ fn payload(node: u32, number: u64, len: usize) -> Bytes {
     bytes.into()
 }
 
-/// Some nodes, some weather, some faults, and traffic all the while.
+/// One seeded run with random nodes, network faults and partitions, under continuous traffic.
 pub(crate) fn campaign(seed: u64) -> Result<(), String> {
     let mut rng = Rng::new(seed);
     let count = u32::try_from(rng.range(2, 6)).unwrap();
     let mut net = Net::new(seed, count);
     let all: Vec<u32> = (1..=count).collect();
     net.form(&all);
-    net.weather.loss_per_mille =
+    net.faults.loss_per_mille =
         u32::try_from(rng.pick(&[0, 10, 50, 150]).copied().unwrap()).unwrap();
-    net.weather.duplication_per_mille = 30;
-    net.weather.jitter_us = *rng.pick(&[100, 1_000, 5_000]).unwrap();
+    net.faults.duplication_per_mille = 30;
+    net.faults.jitter_us = *rng.pick(&[100, 1_000, 5_000]).unwrap();
     let mut sent = BTreeMap::new();
     for _ in 0..rng.range(5, 25) {
         fault(&mut net, &mut rng, count);
@@ -144,7 +150,7 @@ pub(crate) fn campaign(seed: u64) -> Result<(), String> {
         }
     }
     net.heal();
-    net.weather = crate::net::Weather { jitter_us: 100, ..Default::default() };
+    net.faults = crate::net::NetworkFaults { jitter_us: 100, ..Default::default() };
     for node in &all {
         net.thaw(Node(*node));
     }
@@ -190,8 +196,8 @@ fn own_messages_in_order(net: &Net) -> Result<(), String> {
 #[test]
 fn order_and_virtual_synchrony_hold_under_faults() {
     for seed in 0..150 {
-        if let Err(why) = campaign(seed) {
-            panic!("seed {seed}: {why}");
+        if let Err(error) = campaign(seed) {
+            panic!("seed {seed}: {error}");
         }
     }
 }
@@ -200,7 +206,7 @@ fn order_and_virtual_synchrony_hold_under_faults() {
 fn a_seed_is_a_run() {
     let trace = |seed| {
         let mut net = Net::new(seed, 4);
-        net.weather.loss_per_mille = 100;
+        net.faults.loss_per_mille = 100;
         net.form(&[1, 2, 3, 4]);
         for number in 0..50 {
             net.submit(Node(1 + number % 4), false, payload(1, number.into(), 900)).unwrap();
@@ -217,7 +223,7 @@ fn a_seed_is_a_run() {
 fn all_deliver_all_in_one_order() {
     let mut net = Net::new(1, 5);
     net.form(&[1, 2, 3, 4, 5]);
-    net.weather.loss_per_mille = 50;
+    net.faults.loss_per_mille = 50;
     for number in 0..400_u32 {
         let node = 1 + number % 5;
         net.submit(Node(node), number % 7 == 0, payload(node, number.into(), 300)).unwrap();
@@ -228,14 +234,14 @@ fn all_deliver_all_in_one_order() {
     check(&net).unwrap();
 }
 
-/// [TOTEM-5] A safe message is delivered nowhere before it is everywhere.
+/// [TOTEM-5] No node delivers a safe message before all have received it.
 pub(crate) fn safe_waits_for_the_slowest() -> Result<(), String> {
     let mut net = Net::new(2, 3);
     net.form(&[1, 2, 3]);
     net.run(500);
-    // No message is late, so that nothing but the rule holds it back.
-    net.weather.jitter_us = 0;
-    // Node 3 gets tokens from 2, but no messages of 1.
+    // Without jitter, only the safe delivery rule can delay the message.
+    net.faults.jitter_us = 0;
+    // Node 3 receives the token from node 2, but no messages from node 1.
     net.cuts.insert((Node(1), Node(3)));
     net.submit(Node(1), true, payload(1, 1, 10)).unwrap();
     net.submit(Node(1), false, payload(1, 2, 10)).unwrap();

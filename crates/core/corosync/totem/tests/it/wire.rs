@@ -1,8 +1,8 @@
-//! The real thing on the same ring: Debian's corosync 3.1.7 over udpu, each in
-//! a network namespace of its own, and our cores behind plain UDP sockets.
+//! Mixed rings over udpu. Each upstream node is Debian's corosync 3.1.7 in its own network
+//! namespace, and each Systole node is a core behind a plain UDP socket.
 //!
-//! Each test runs this program again under `unshare`, so that nothing of it is
-//! left: namespaces and mounts end with the last process in them.
+//! Each test runs this program again under `unshare`, so its namespaces and mounts disappear with
+//! its last process.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "a test's shell does I/O")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,7 @@ use totem::{Class, Config, Delivery, Group, Input, Output, SubmitError, Timing, 
 const DIR: &str = "/run/wire";
 const TOKEN_MS: u32 = 1000;
 
-/// Runs `inside` in namespaces of its own, by running this test again there.
+/// Runs `inside` in new namespaces, by running this test again there.
 fn isolated(inside: impl FnOnce()) {
     for tool in ["corosync", "corosync-quorumtool", "ip", "unshare", "nsenter"] {
         let found = Command::new("sh").args(["-c", &format!("command -v {tool}")]).output();
@@ -43,29 +43,29 @@ fn sh(script: &str) -> String {
     text
 }
 
-/// A ring of real nodes and ours.
-struct Mixed {
-    reals: BTreeMap<u32, Option<Child>>,
-    ours: BTreeMap<u32, Ours>,
+/// A ring of upstream and Systole nodes.
+struct MixedRing {
+    upstream: BTreeMap<u32, Option<Child>>,
+    systole: BTreeMap<u32, SystoleNode>,
     began: Instant,
 }
 
-/// One of our cores with its socket and the least of the services.
-struct Ours {
+/// A totem core with its socket, and just enough of the services to synchronize with upstream.
+struct SystoleNode {
     totem: Totem,
     socket: UdpSocket,
-    sync: Option<Sync>,
+    sync: Option<SyncState>,
     members: BTreeSet<Node>,
     messages: Vec<(Node, Bytes)>,
     logs: Vec<String>,
 }
 
-/// The synchronization: all tell their services, then there is a barrier after
-/// each of the union of them.
-struct Sync {
+/// Corosync's synchronization: each member announces its services, and one barrier follows for each
+/// service in their union.
+struct SyncState {
     ring: RingId,
     members: BTreeSet<Node>,
-    told: BTreeSet<Node>,
+    announced: BTreeSet<Node>,
     services: BTreeSet<u32>,
     passed: BTreeSet<Node>,
     done: usize,
@@ -87,16 +87,16 @@ fn word(bytes: &[u8], at: usize) -> u32 {
     u32::from_le_bytes(bytes[at..at + 4].try_into().unwrap())
 }
 
-impl Mixed {
-    fn new(reals: &[u32], ours: &[u32]) -> Self {
+impl MixedRing {
+    fn new(upstream: &[u32], systole: &[u32]) -> Self {
         let mut setup = String::from(
             "mount -t tmpfs tmpfs /run; mkdir -p /run/netns /run/wire\n\
              ip link set lo up; ip link add br0 type bridge; ip link set br0 up\n",
         );
-        for id in ours {
+        for id in systole {
             writeln!(setup, "ip addr add 10.77.0.{id}/24 dev br0").unwrap();
         }
-        for id in reals {
+        for id in upstream {
             writeln!(
                 setup,
                 "ip netns add r{id}; ip link add v{id} type veth peer name eth0 netns r{id}\n\
@@ -106,21 +106,21 @@ impl Mixed {
             .unwrap();
         }
         sh(&setup);
-        let all: BTreeSet<u32> = reals.iter().chain(ours).copied().collect();
+        let all: BTreeSet<u32> = upstream.iter().chain(systole).copied().collect();
         std::fs::write(format!("{DIR}/corosync.conf"), configuration(&all)).unwrap();
         let began = Instant::now();
-        let mut mixed = Self { reals: BTreeMap::new(), ours: BTreeMap::new(), began };
-        for id in reals {
-            mixed.reals.insert(*id, None);
+        let mut mixed = Self { upstream: BTreeMap::new(), systole: BTreeMap::new(), began };
+        for id in upstream {
+            mixed.upstream.insert(*id, None);
         }
-        for id in ours {
-            let ours = mixed.boot_ours(*id, &all);
-            mixed.ours.insert(*id, ours);
+        for id in systole {
+            let systole = mixed.boot_systole(*id, &all);
+            mixed.systole.insert(*id, systole);
         }
         mixed
     }
 
-    fn boot_ours(&self, id: u32, all: &BTreeSet<u32>) -> Ours {
+    fn boot_systole(&self, id: u32, all: &BTreeSet<u32>) -> SystoleNode {
         let socket = UdpSocket::bind(format!("10.77.0.{id}:5405")).unwrap();
         socket.set_nonblocking(true).unwrap();
         let config = Config {
@@ -131,7 +131,7 @@ impl Mixed {
         let mut totem = Totem::new(self.now(), config);
         totem.handle(self.now(), Input::Interface { up: true });
         let (members, messages, logs) = (BTreeSet::new(), Vec::new(), Vec::new());
-        Ours { totem, socket, sync: None, members, messages, logs }
+        SystoleNode { totem, socket, sync: None, members, messages, logs }
     }
 
     fn now(&self) -> Now {
@@ -139,8 +139,8 @@ impl Mixed {
         Now { mono: Mono(1 + nanos), ..Now::default() }
     }
 
-    /// Starts a real node; its log is in a file.
-    fn boot_real(&mut self, id: u32) {
+    /// Starts an upstream node, which logs to a file.
+    fn boot_upstream(&mut self, id: u32) {
         let script = format!(
             "for d in /run/wire-{id} /var/lib/corosync /var/log/corosync /dev/shm; do \
              mkdir -p $d; mount -t tmpfs tmpfs $d; done\n\
@@ -154,11 +154,11 @@ impl Mixed {
             .stdin(Stdio::null())
             .spawn()
             .expect("ip");
-        self.reals.insert(id, Some(child));
+        self.upstream.insert(id, Some(child));
     }
 
-    fn kill_real(&mut self, id: u32) {
-        let mut child = self.reals.get_mut(&id).and_then(Option::take).expect("it runs");
+    fn kill_upstream(&mut self, id: u32) {
+        let mut child = self.upstream.get_mut(&id).and_then(Option::take).expect("it runs");
         child.kill().unwrap();
         child.wait().unwrap();
     }
@@ -167,28 +167,28 @@ impl Mixed {
         std::fs::read_to_string(format!("{DIR}/log-{id}")).unwrap_or_default()
     }
 
-    /// Runs a tool of the reference beside its daemon.
+    /// Runs an upstream tool in the namespaces of node `id`.
     fn tool(&self, id: u32, command: &str) -> String {
-        let pid = self.reals[&id].as_ref().expect("it runs").id();
+        let pid = self.upstream[&id].as_ref().expect("it runs").id();
         let script = format!("nsenter -t {pid} -n -m {command} 2>&1 || true");
         sh(&script)
     }
 
-    /// One turn of the loop that a daemon's driver has.
+    /// One iteration of a driver's event loop.
     fn turn(&mut self) {
         let mut idle = true;
         let mut buffer = [0; 65_536];
-        let ids: Vec<u32> = self.ours.keys().copied().collect();
+        let ids: Vec<u32> = self.systole.keys().copied().collect();
         for id in ids {
             self.run_timers(id);
             for _ in 0..64 {
-                let ours = self.ours.get_mut(&id).unwrap();
-                let Ok((len, _)) = ours.socket.recv_from(&mut buffer) else { break };
+                let systole = self.systole.get_mut(&id).unwrap();
+                let Ok((len, _)) = systole.socket.recv_from(&mut buffer) else { break };
                 idle = false;
                 let now = self.now();
-                let ours = self.ours.get_mut(&id).unwrap();
+                let systole = self.systole.get_mut(&id).unwrap();
                 let bytes = Bytes::copy_from_slice(&buffer[..len]);
-                ours.totem.handle(now, Input::Datagram(bytes));
+                systole.totem.handle(now, Input::Datagram(bytes));
                 self.drain(id);
                 self.run_timers(id);
             }
@@ -202,20 +202,20 @@ impl Mixed {
         self.drain(id);
         loop {
             let now = self.now();
-            let ours = self.ours.get_mut(&id).unwrap();
-            if ours.totem.poll_timeout().is_none_or(|at| at > now.mono) {
+            let systole = self.systole.get_mut(&id).unwrap();
+            if systole.totem.poll_timeout().is_none_or(|at| at > now.mono) {
                 return;
             }
-            ours.totem.handle_timeout(now);
+            systole.totem.handle_timeout(now);
             self.drain(id);
         }
     }
 
     fn drain(&mut self, id: u32) {
-        let all: Vec<u32> = self.reals.keys().chain(self.ours.keys()).copied().collect();
+        let all: Vec<u32> = self.upstream.keys().chain(self.systole.keys()).copied().collect();
         let now = self.now();
-        let ours = self.ours.get_mut(&id).unwrap();
-        while let Some(output) = ours.totem.poll_output() {
+        let systole = self.systole.get_mut(&id).unwrap();
+        while let Some(output) = systole.totem.poll_output() {
             match output {
                 Output::Send { to, bytes } => {
                     let meant = |to: To, other: u32| match to {
@@ -223,13 +223,13 @@ impl Mixed {
                         To::Node(node) => node.0 == other,
                     };
                     for other in all.iter().filter(|other| meant(to, **other)) {
-                        let _ = ours.socket.send_to(&bytes, format!("10.77.0.{other}:5405"));
+                        let _ = systole.socket.send_to(&bytes, format!("10.77.0.{other}:5405"));
                     }
                 }
-                Output::Persist { id, .. } => ours.totem.handle(now, Input::Persisted(id)),
-                Output::Deliver(delivery) => ours.take(now, &delivery),
-                Output::Configuration(configuration) => ours.configure(now, &configuration),
-                Output::Log { level, text } if level < Level::Debug => ours.logs.push(text),
+                Output::Persist { id, .. } => systole.totem.handle(now, Input::Persisted(id)),
+                Output::Deliver(delivery) => systole.on_delivery(now, &delivery),
+                Output::Configuration(configuration) => systole.configure(now, &configuration),
+                Output::Log { level, text } if level < Level::Debug => systole.logs.push(text),
                 Output::Log { .. }
                 | Output::Level(_)
                 | Output::Unlisted { .. }
@@ -238,7 +238,7 @@ impl Mixed {
         }
     }
 
-    /// Runs until `reached`, or fails with all that is known.
+    /// Runs until `reached`, or fails with the state and logs of all nodes.
     fn until(&mut self, seconds: u64, what: &str, mut reached: impl FnMut(&Self) -> bool) {
         let end = Instant::now() + Duration::from_secs(seconds);
         while !reached(self) {
@@ -251,11 +251,12 @@ impl Mixed {
 
     fn describe(&self) -> String {
         let mut text = String::new();
-        for (id, ours) in &self.ours {
-            let state = ours.totem.state();
-            writeln!(text, "ours {id}: {state} {:?}\n{:#?}", ours.members, ours.logs).unwrap();
+        for (id, systole) in &self.systole {
+            let state = systole.totem.state();
+            writeln!(text, "ours {id}: {state} {:?}\n{:#?}", systole.members, systole.logs)
+                .unwrap();
         }
-        for id in self.reals.keys() {
+        for id in self.upstream.keys() {
             let log = Self::log(*id);
             let lines: Vec<&str> = log.lines().collect();
             let tail = &lines[lines.len().saturating_sub(60)..];
@@ -264,21 +265,23 @@ impl Mixed {
         text
     }
 
-    fn stand(&self, members: &[u32]) -> bool {
+    fn is_ring(&self, members: &[u32]) -> bool {
         let set: BTreeSet<Node> = members.iter().map(|id| Node(*id)).collect();
-        self.ours.values().all(|ours| {
-            ours.totem.members() == Some(&set) && ours.sync.is_none() && ours.members == set
+        self.systole.values().all(|systole| {
+            systole.totem.members() == Some(&set)
+                && systole.sync.is_none()
+                && systole.members == set
         })
     }
 
-    /// All our nodes stand in this ring, and each real one says so too.
+    /// Waits until all Systole nodes are in this ring, and all upstream nodes have logged it.
     fn form(&mut self, members: &[u32]) {
-        self.until(40, &format!("a ring of {members:?}"), |mixed| mixed.stand(members));
+        self.until(40, &format!("a ring of {members:?}"), |mixed| mixed.is_ring(members));
         let ids: Vec<String> = members.iter().map(u32::to_string).collect();
         let line = format!("Members[{}]: {}", members.len(), ids.join(" "));
         let ready = "Completed service synchronization";
         self.until(20, &format!("the real nodes say {line}"), |mixed| {
-            let running = mixed.reals.iter().filter(|(_, child)| child.is_some());
+            let running = mixed.upstream.iter().filter(|(_, child)| child.is_some());
             running.into_iter().all(|(id, _)| {
                 let log = Self::log(*id);
                 let at = log.rfind("A new membership").unwrap_or(0);
@@ -287,39 +290,39 @@ impl Mixed {
         });
     }
 
-    /// A message that no service of the reference knows, and hence ignores.
+    /// Sends a message with a service ID that upstream does not know, and so ignores.
     fn submit(&mut self, id: u32, safe: bool, number: u32, len: usize) -> Result<(), SubmitError> {
         let mut bytes = vec![0x5a; 20 + len];
         bytes[..4].copy_from_slice(&(30_u32 << 16).to_le_bytes());
         bytes[8..12].copy_from_slice(&u32::try_from(20 + len).unwrap().to_le_bytes());
         bytes[16..20].copy_from_slice(&number.to_le_bytes());
         let now = self.now();
-        let place = (Group::Services, Class::Ordinary, safe);
-        let result = self.ours.get_mut(&id).unwrap().totem.submit(now, place, bytes.into());
+        let options = (Group::Services, Class::Ordinary, safe);
+        let result = self.systole.get_mut(&id).unwrap().totem.submit(now, options, bytes.into());
         self.drain(id);
         result
     }
 }
 
-impl Drop for Mixed {
+impl Drop for MixedRing {
     fn drop(&mut self) {
-        for child in self.reals.values_mut().flatten() {
+        for child in self.upstream.values_mut().flatten() {
             let _ = child.kill();
             let _ = child.wait();
         }
     }
 }
 
-impl Ours {
+impl SystoleNode {
     fn configure(&mut self, now: Now, configuration: &Configuration) {
         if configuration.kind == ConfigurationKind::Transitional {
             return;
         }
         self.members = configuration.members.clone();
-        self.sync = Some(Sync {
+        self.sync = Some(SyncState {
             ring: configuration.ring,
             members: configuration.members.clone(),
-            told: BTreeSet::new(),
+            announced: BTreeSet::new(),
             services: BTreeSet::new(),
             passed: BTreeSet::new(),
             done: 0,
@@ -331,7 +334,7 @@ impl Ours {
         self.totem.submit(now, (Group::Sync, Class::Sync, false), bytes).unwrap();
     }
 
-    fn take(&mut self, now: Now, delivery: &Delivery) {
+    fn on_delivery(&mut self, now: Now, delivery: &Delivery) {
         let bytes = &delivery.bytes;
         if delivery.group == Group::Services {
             if word(bytes, 0) == 30 << 16 {
@@ -348,8 +351,8 @@ impl Ours {
         if word(bytes, 0) == SERVICE_BUILD {
             let count = word(bytes, 32) as usize;
             sync.services.extend((0..count).map(|i| word(bytes, 40 + 4 * i)));
-            sync.told.insert(delivery.from);
-            barrier = sync.told == sync.members;
+            sync.announced.insert(delivery.from);
+            barrier = sync.announced == sync.members;
         } else if word(bytes, 0) == BARRIER {
             sync.passed.insert(delivery.from);
             if sync.passed == sync.members {
@@ -386,30 +389,30 @@ fn configuration(all: &BTreeSet<u32>) -> String {
 #[test]
 fn one_real_node_and_one_of_ours() {
     isolated(|| {
-        let mut mixed = Mixed::new(&[1], &[2]);
-        mixed.boot_real(1);
+        let mut mixed = MixedRing::new(&[1], &[2]);
+        mixed.boot_upstream(1);
         mixed.form(&[1, 2]);
         let quorum = mixed.tool(1, "corosync-quorumtool -s");
         assert!(quorum.contains("Nodes:            2"), "{quorum}");
-        // Left in good order, the real node goes on at once and without blame.
+        // After a leave message, the upstream node continues at once and logs no failure.
         let now = mixed.now();
-        mixed.ours.get_mut(&2).unwrap().totem.handle(now, Input::Leave);
+        mixed.systole.get_mut(&2).unwrap().totem.handle(now, Input::Leave);
         mixed.drain(2);
-        mixed.until(5, "the real node goes on", |_| Mixed::log(1).contains("Members left: 2"));
-        assert!(!Mixed::log(1).contains("Failed to receive the leave message"));
+        mixed.until(5, "the real node goes on", |_| MixedRing::log(1).contains("Members left: 2"));
+        assert!(!MixedRing::log(1).contains("Failed to receive the leave message"));
     });
 }
 
 #[test]
 fn ours_represents_and_the_real_node_is_killed_and_returns() {
     isolated(|| {
-        let mut mixed = Mixed::new(&[2], &[1]);
+        let mut mixed = MixedRing::new(&[2], &[1]);
         mixed.form(&[1]);
-        mixed.boot_real(2);
+        mixed.boot_upstream(2);
         mixed.form(&[1, 2]);
-        mixed.kill_real(2);
+        mixed.kill_upstream(2);
         mixed.form(&[1]);
-        mixed.boot_real(2);
+        mixed.boot_upstream(2);
         mixed.form(&[1, 2]);
     });
 }
@@ -417,24 +420,24 @@ fn ours_represents_and_the_real_node_is_killed_and_returns() {
 #[test]
 fn two_real_nodes_and_one_of_ours() {
     isolated(|| {
-        let mut mixed = Mixed::new(&[1, 3], &[2]);
-        mixed.boot_real(1);
-        mixed.boot_real(3);
+        let mut mixed = MixedRing::new(&[1, 3], &[2]);
+        mixed.boot_upstream(1);
+        mixed.boot_upstream(3);
         mixed.form(&[1, 2, 3]);
-        mixed.kill_real(1);
+        mixed.kill_upstream(1);
         mixed.form(&[2, 3]);
-        mixed.boot_real(1);
+        mixed.boot_upstream(1);
         mixed.form(&[1, 2, 3]);
     });
 }
 
-/// Messages of all sizes through a ring with a real node in it, which is killed
-/// in the middle and comes back.
+/// Messages of all sizes pass through a ring with an upstream node, which is killed midway and then
+/// returns.
 #[test]
 fn messages_of_two_of_ours_through_a_real_node() {
     isolated(|| {
-        let mut mixed = Mixed::new(&[2], &[1, 3]);
-        mixed.boot_real(2);
+        let mut mixed = MixedRing::new(&[2], &[1, 3]);
+        mixed.boot_upstream(2);
         mixed.form(&[1, 2, 3]);
         let sizes = [1, 64, 700, 1_365, 1_366, 5_000, 60_000, 900_000];
         let mut number = 0;
@@ -449,20 +452,20 @@ fn messages_of_two_of_ours_through_a_real_node() {
             }
             mixed.turn();
             match round {
-                80 => mixed.kill_real(2),
+                80 => mixed.kill_upstream(2),
                 120 => mixed.form(&[1, 3]),
-                121 => mixed.boot_real(2),
+                121 => mixed.boot_upstream(2),
                 160 => mixed.form(&[1, 2, 3]),
                 _ => {}
             }
         }
         let sent = number as usize;
         mixed.until(60, "all is delivered", |mixed| {
-            mixed.ours.values().all(|ours| ours.messages.len() == sent)
+            mixed.systole.values().all(|systole| systole.messages.len() == sent)
         });
-        assert_eq!(mixed.ours[&1].messages, mixed.ours[&3].messages);
-        assert!(mixed.stand(&[1, 2, 3]), "{}", mixed.describe());
-        let log = Mixed::log(2);
+        assert_eq!(mixed.systole[&1].messages, mixed.systole[&3].messages);
+        assert!(mixed.is_ring(&[1, 2, 3]), "{}", mixed.describe());
+        let log = MixedRing::log(2);
         for complaint in ["too short", "Ignoring", "FAILED TO RECEIVE", "expected length"] {
             assert!(!log.contains(complaint), "{complaint}: {log}");
         }

@@ -1,4 +1,4 @@
-//! What the crate logs, as lines.
+//! Captures this crate's log lines.
 
 use std::fmt::Write;
 use std::sync::{Mutex, Once};
@@ -29,7 +29,7 @@ impl Layer<Registry> for Capture {
     }
 }
 
-/// From now on warnings and errors of this process are kept.
+/// Starts recording the warnings and errors of this process.
 pub(crate) fn capture() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {

@@ -13,11 +13,11 @@ use std::time::{Duration, Instant};
 
 use qb_ipc::{ConnectOptions, Naming, ServerConfig, Transport};
 
-pub(crate) use process::{Forked, ROOT, STRANGER, User, haclient, hacluster, member, run_as};
+pub(crate) use process::{Forked, ROOT, UNKNOWN_USER, User, haclient, hacluster, member, run_as};
 pub(crate) use programs::{Program, c_client, c_server, compiled};
 pub(crate) use service::{Log, Service, serve};
 
-/// Body bytes that both sides can compute.
+/// Body bytes that the C programs can compute too.
 pub(crate) fn pattern(seed: u32, len: usize) -> Vec<u8> {
     (0..len)
         .map(|at| {
@@ -40,10 +40,11 @@ pub(crate) fn unique(stem: &str) -> String {
     format!("t-{stem}-{}-{count}", std::process::id())
 }
 
-/// A folder for one service's connections, apart from those of other tests.
-pub(crate) struct Folder(pub(crate) PathBuf);
+/// A temporary directory in `/dev/shm`, which separates one service's files from those of other
+/// tests.
+pub(crate) struct TempShmDir(pub(crate) PathBuf);
 
-impl Folder {
+impl TempShmDir {
     pub(crate) fn new() -> Self {
         let path = Path::new("/dev/shm").join(unique("dir"));
         std::fs::create_dir(&path).unwrap();
@@ -51,19 +52,18 @@ impl Folder {
         Self(path)
     }
 
-    /// What is in it.
     pub(crate) fn entries(&self) -> Vec<PathBuf> {
         std::fs::read_dir(&self.0).unwrap().map(|e| e.unwrap().path()).collect()
     }
 }
 
-impl Drop for Folder {
+impl Drop for TempShmDir {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
-/// Waits for a condition, for as long as a slow machine may need.
+/// Waits for a condition, with a timeout that allows for a slow machine.
 pub(crate) fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(60);
     while !condition() {
@@ -72,33 +72,33 @@ pub(crate) fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     }
 }
 
-/// The tests change users, which root alone can.
+/// The tests switch users, which only root can do.
 pub(crate) fn need_root() {
     let root = nix::unistd::geteuid().is_root();
     assert!(root, "these tests become other users: run them as root");
 }
 
-/// Folders in /dev/shm that the server `pid` made and that are still there.
-pub(crate) fn folders_of(pid: u32) -> Vec<PathBuf> {
+/// The connection directories of the server `pid` in `/dev/shm`.
+pub(crate) fn directories_of(pid: u32) -> Vec<PathBuf> {
     let entries = std::fs::read_dir("/dev/shm").unwrap().flatten();
-    let ours = format!("qb-{pid}-");
+    let prefix = format!("qb-{pid}-");
     entries
-        .filter(|e| e.file_name().to_string_lossy().starts_with(&ours))
+        .filter(|e| e.file_name().to_string_lossy().starts_with(&prefix))
         .map(|e| e.path())
         .collect()
 }
 
-/// A service under abstract names, whatever this machine prefers.
+/// A service with an abstract name, regardless of this machine's setting.
 pub(crate) fn config(name: &str, transport: Transport) -> ServerConfig {
     ServerConfig { transport, naming: Naming::Abstract, ..ServerConfig::new(name) }
 }
 
-/// [`config`] with a folder of its own.
-pub(crate) fn config_in(name: &str, transport: Transport, folder: &Folder) -> ServerConfig {
-    ServerConfig { shared_folder: folder.0.clone(), ..config(name, transport) }
+/// Like [`config`], but with its connection directories in `dir`.
+pub(crate) fn config_in(name: &str, transport: Transport, dir: &TempShmDir) -> ServerConfig {
+    ServerConfig { shm_root: dir.0.clone(), ..config(name, transport) }
 }
 
-/// How our clients find it.
+/// The client options that match [`config`].
 pub(crate) fn options(max_msg_size: u32) -> ConnectOptions {
     ConnectOptions { naming: Naming::Abstract, ..ConnectOptions::new(max_msg_size) }
 }
@@ -111,6 +111,6 @@ pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
 
 pub(crate) const LONG: Option<Duration> = Some(Duration::from_secs(20));
 
-/// Both transports, with the C server's word for each.
+/// Both transports, with the C server's argument for each.
 pub(crate) const TRANSPORTS: [(Transport, &str); 2] =
     [(Transport::Shm, "shm"), (Transport::Socket, "socket")];

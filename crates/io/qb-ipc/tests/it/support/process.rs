@@ -1,7 +1,7 @@
-//! Code of this crate in a process of its own, as another user.
+//! Runs code of this crate in a child process, as another user.
 //!
-//! Forking is the one way to have our side killed or run by somebody else
-//! without a second binary. The child runs nothing but the closure.
+//! Forking is the only way to kill Systole's side, or to run it as another user, without a second
+//! binary. The child runs only the closure.
 #![allow(unsafe_code)]
 
 use std::io::{Read, Write};
@@ -13,7 +13,7 @@ use nix::unistd::{ForkResult, Gid, Pid, Uid, fork, setgid, setgroups, setuid};
 
 use super::need_root;
 
-/// Somebody to be.
+/// The credentials of a test process. `extra` is a supplementary group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct User {
     pub(crate) uid: u32,
@@ -23,8 +23,8 @@ pub(crate) struct User {
 
 /// User 0.
 pub(crate) const ROOT: User = User { uid: 0, gid: 0, extra: None };
-/// Nobody that any rule knows.
-pub(crate) const STRANGER: User = User { uid: 64002, gid: 64002, extra: None };
+/// A user that no restrictive access rule accepts.
+pub(crate) const UNKNOWN_USER: User = User { uid: 64002, gid: 64002, extra: None };
 
 /// The cluster's user.
 pub(crate) fn hacluster() -> User {
@@ -39,19 +39,19 @@ pub(crate) fn haclient() -> u32 {
     group.expect("no group haclient: apt install pacemaker").gid.as_raw()
 }
 
-/// Somebody in the cluster's group by a supplementary membership.
+/// A user that has the cluster's group as a supplementary group.
 pub(crate) fn member() -> User {
     User { uid: 64001, gid: 64001, extra: Some(haclient()) }
 }
 
 impl User {
-    /// As the C programs take it after `-u`.
+    /// The argument of the C programs' `-u` option.
     pub(crate) fn spec(self) -> String {
         let extra = self.extra.map(|g| g.to_string()).unwrap_or_default();
         format!("{}:{}:{extra}", self.uid, self.gid)
     }
 
-    fn become_it(self) {
+    fn switch_to(self) {
         let extra: Vec<Gid> = self.extra.into_iter().map(Gid::from_raw).collect();
         setgroups(&extra).unwrap();
         setgid(Gid::from_raw(self.gid)).unwrap();
@@ -63,31 +63,32 @@ impl User {
 pub(crate) struct Forked {
     pid: Pid,
     output: std::io::PipeReader,
-    ended: bool,
+    has_ended: bool,
 }
 
-/// Runs `work` as `user`. It may write to the pipe it is given, and what it
-/// returns is written there, too; a panic becomes `panic: ..`.
+/// Runs `work` as `user`. It may write to the pipe, to which its result is also written. A panic is
+/// written as `panic: ..`.
 pub(crate) fn run_as(user: User, work: impl FnOnce(&mut std::io::PipeWriter) -> String) -> Forked {
     need_root();
-    // Nobody may wait for the compiler while a child holds what it inherited.
+    // Compile first, so that the child cannot inherit a compiler's pipes and make another test
+    // wait.
     for program in ["client", "server"] {
         super::programs::compiled(program);
     }
     let (reader, mut writer) = std::io::pipe().unwrap();
-    // SAFETY: the child uses only memory and descriptors that it inherits, takes
-    // no lock of another thread but the allocator's, which glibc makes safe, and
-    // leaves by `_exit`.
+    // SAFETY: the child uses only the memory and descriptors that it inherits. It takes no lock
+    // that another thread may hold, except the allocator's, which glibc makes safe. It exits with
+    // `_exit`.
     match unsafe { fork() }.unwrap() {
         ForkResult::Parent { child } => {
             drop(writer);
-            Forked { pid: child, output: reader, ended: false }
+            Forked { pid: child, output: reader, has_ended: false }
         }
         ForkResult::Child => {
             drop(reader);
             std::panic::set_hook(Box::new(|_| {}));
             let result = std::panic::catch_unwind(AssertUnwindSafe(|| {
-                user.become_it();
+                user.switch_to();
                 work(&mut writer)
             }));
             let text = result.unwrap_or_else(|e| {
@@ -103,16 +104,16 @@ pub(crate) fn run_as(user: User, work: impl FnOnce(&mut std::io::PipeWriter) -> 
 }
 
 impl Forked {
-    /// Everything it wrote, once it has ended.
+    /// Waits for the process to exit, and returns its output.
     pub(crate) fn finish(mut self) -> String {
         let mut text = String::new();
         self.output.read_to_string(&mut text).unwrap();
         waitpid(self.pid, None).unwrap();
-        self.ended = true;
+        self.has_ended = true;
         text
     }
 
-    /// Waits until it has written this many bytes.
+    /// Reads exactly `len` bytes of its output.
     pub(crate) fn read(&mut self, len: usize) -> String {
         let mut bytes = vec![0; len];
         self.output.read_exact(&mut bytes).unwrap();
@@ -123,17 +124,17 @@ impl Forked {
         self.pid.as_raw().cast_unsigned()
     }
 
-    /// kill -9, and waits for the process to be gone.
+    /// Kills the process with SIGKILL, and reaps it.
     pub(crate) fn kill(&mut self) {
         kill(self.pid, Signal::SIGKILL).unwrap();
         waitpid(self.pid, None).unwrap();
-        self.ended = true;
+        self.has_ended = true;
     }
 }
 
 impl Drop for Forked {
     fn drop(&mut self) {
-        if !self.ended {
+        if !self.has_ended {
             let _ = kill(self.pid, Signal::SIGKILL);
             let _ = waitpid(self.pid, None);
         }

@@ -1,4 +1,4 @@
-//! The C programs: compiled once per change, run with their output at hand.
+//! Compiles and runs the C programs that use libqb.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
@@ -9,14 +9,14 @@ use std::time::Duration;
 
 use super::need_root;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running program whose lines can be waited for.
 pub(crate) struct Program {
     child: Child,
     stdin: Option<ChildStdin>,
     lines: Receiver<String>,
-    seen: Vec<String>,
+    received: Vec<String>,
 }
 
 /// Runs the C client.
@@ -24,7 +24,7 @@ pub(crate) fn c_client(args: &[&str]) -> Program {
     Program::start(&compiled("client"), args)
 }
 
-/// Runs the C server and waits until it serves.
+/// Starts the C server, and waits until it is listening.
 pub(crate) fn c_server(args: &[&str]) -> Program {
     let mut server = Program::start(&compiled("server"), args);
     server.expect("ready");
@@ -53,17 +53,17 @@ impl Program {
             }
         });
         let stdin = child.stdin.take();
-        Self { child, stdin, lines, seen: Vec::new() }
+        Self { child, stdin, lines, received: Vec::new() }
     }
 
     /// The next line.
     pub(crate) fn line(&mut self) -> String {
-        match self.lines.recv_timeout(PATIENCE) {
+        match self.lines.recv_timeout(TIMEOUT) {
             Ok(line) => {
-                self.seen.push(line.clone());
+                self.received.push(line.clone());
                 line
             }
-            Err(e) => panic!("no further line ({e}) after {:#?}", self.seen),
+            Err(e) => panic!("no further line ({e}) after {:#?}", self.received),
         }
     }
 
@@ -71,23 +71,22 @@ impl Program {
     #[track_caller]
     pub(crate) fn expect(&mut self, line: &str) {
         let got = self.line();
-        assert_eq!(got, line, "after {:?}", self.seen);
+        assert_eq!(got, line, "after {:?}", self.received);
     }
 
-    /// All lines until the program ends by itself, successfully.
+    /// Waits for the program to exit successfully, and returns all of its lines.
     #[track_caller]
     pub(crate) fn finish(mut self) -> Vec<String> {
         drop(self.stdin.take());
-        while let Ok(line) = self.lines.recv_timeout(PATIENCE) {
-            self.seen.push(line);
+        while let Ok(line) = self.lines.recv_timeout(TIMEOUT) {
+            self.received.push(line);
         }
         let status = self.child.wait().unwrap();
-        assert!(status.success(), "{status}: {:?}", self.seen);
-        std::mem::take(&mut self.seen)
+        assert!(status.success(), "{status}: {:?}", self.received);
+        std::mem::take(&mut self.received)
     }
 
-    /// Writes a line to the program.
-    pub(crate) fn say(&mut self, text: &str) {
+    pub(crate) fn write_line(&mut self, text: &str) {
         writeln!(self.stdin.as_mut().unwrap(), "{text}").unwrap();
     }
 
@@ -95,7 +94,7 @@ impl Program {
         self.child.id()
     }
 
-    /// kill -9, and waits for the process to be gone.
+    /// Kills the process with SIGKILL, and reaps it.
     pub(crate) fn kill(&mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();
@@ -112,8 +111,8 @@ impl Drop for Program {
     }
 }
 
-/// A lock that ends when this goes, also where a process that was forked in
-/// between has inherited the descriptor: closing alone would not end it then.
+/// A file lock that is released explicitly on drop. Closing the file would not release it if a
+/// forked process had inherited the descriptor.
 struct Locked(File);
 
 impl Locked {
@@ -130,12 +129,12 @@ impl Drop for Locked {
     }
 }
 
-/// The path of a compiled program; compiles it if it is older than its source.
+/// The path of a compiled program, which is rebuilt if it is older than its sources.
 pub(crate) fn compiled(name: &str) -> PathBuf {
     let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/c");
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let program = folder.join(format!("qb-ipc-c-{name}"));
-    let _lock = Locked::new(&folder.join(format!("qb-ipc-c-{name}.lock")));
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let program = dir.join(format!("qb-ipc-c-{name}"));
+    let _lock = Locked::new(&dir.join(format!("qb-ipc-c-{name}.lock")));
     let source = sources.join(format!("{name}.c"));
     let newest =
         [&source, &sources.join("common.h")].map(|p| fs::metadata(p).unwrap().modified().unwrap());
@@ -161,6 +160,6 @@ fn compile(source: &Path, program: &Path) {
         "the C library is missing: apt install libqb-dev\n{text}"
     );
     assert!(output.status.success(), "{}: {text}", source.display());
-    // Run by other users, too.
+    // Other users run the program too.
     fs::rename(&fresh, program).unwrap();
 }

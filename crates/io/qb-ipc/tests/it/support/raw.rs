@@ -1,4 +1,4 @@
-//! A client made by hand, that lies as it likes.
+//! A client that bypasses the library, so that it can send invalid data.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Write};
@@ -25,20 +25,20 @@ pub(crate) fn request(id: i32, size: i32, max: u32) -> [u8; 24] {
     bytes
 }
 
-/// A stream socket on which nothing was said yet.
+/// A connected stream socket on which nothing has been sent.
 pub(crate) fn stream(name: &str) -> UnixStream {
     let stream = UnixStream::connect_addr(&address(name)).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
     stream
 }
 
-/// A client that has shaken hands, and what it was told.
-pub(crate) struct Raw {
+/// A client that has completed the handshake, with the server's response.
+pub(crate) struct RawClient {
     pub(crate) stream: UnixStream,
-    pub(crate) told: ConnectionResponse,
+    pub(crate) response: ConnectionResponse,
 }
 
-impl Drop for Raw {
+impl Drop for RawClient {
     /// A process that another test has forked meanwhile has the socket too: closing it here
     /// alone would not end the connection before that process ends.
     fn drop(&mut self) {
@@ -46,16 +46,16 @@ impl Drop for Raw {
     }
 }
 
-impl Raw {
+impl RawClient {
     pub(crate) fn connect(name: &str, max: u32) -> Self {
         let mut stream = stream(name);
         stream.write_all(&request(-1, 24, max)).unwrap();
         let mut answer = vec![0; CONNECTION_RESPONSE_SIZE];
         stream.read_exact(&mut answer).unwrap();
-        Self { stream, told: decode_connection_response(&answer).unwrap() }
+        Self { stream, response: decode_connection_response(&answer).unwrap() }
     }
 
-    /// One of the ring's files: `request`, `response` or `event`, and `header`
+    /// Opens a ring buffer file. `ring` is `request`, `response` or `event`, and `part` is `header`
     /// or `data`.
     pub(crate) fn file(&self, ring: &str, part: &str) -> File {
         OpenOptions::new().read(true).write(true).open(self.path(ring, part)).unwrap()
@@ -63,16 +63,16 @@ impl Raw {
 
     pub(crate) fn path(&self, ring: &str, part: &str) -> String {
         let name = match ring {
-            "request" => &self.told.request,
-            "response" => &self.told.response,
-            _ => &self.told.event,
+            "request" => &self.response.request,
+            "response" => &self.response.response,
+            _ => &self.response.event,
         };
         format!("{name}-{part}")
     }
 
-    /// Puts a chunk with any state and length at the start of the request ring,
-    /// posts it and rings the bell. Where the server has taken the files away
-    /// already there is nobody left to lie to.
+    /// Writes a chunk with any state and length to the start of the request ring buffer, posts the
+    /// semaphore and sends a notification. It does nothing if the server has already removed the
+    /// files.
     pub(crate) fn chunk(&mut self, state: u32, len: u32, payload: &[u8]) {
         let open = |part| OpenOptions::new().write(true).open(self.path("request", part));
         let (Ok(data), Ok(header)) = (open("data"), open("header")) else { return };
@@ -83,7 +83,7 @@ impl Raw {
         let _ = self.stream.write_all(&[1]);
     }
 
-    /// A request header with any fields, as a chunk of `len` bytes.
+    /// Sends a request header with any fields, as a chunk of `len` bytes.
     pub(crate) fn message(&mut self, id: i32, size: i32, len: u32) {
         let mut payload = vec![0; 64];
         payload[..4].copy_from_slice(&id.to_ne_bytes());

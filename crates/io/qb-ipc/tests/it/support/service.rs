@@ -1,4 +1,4 @@
-//! The crate's server with the protocol of the test programs, in a thread.
+//! Runs this crate's server in a thread, with the same test protocol as the C server.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex};
@@ -12,10 +12,10 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::{ASK_CLOSE, ASK_DIE, ASK_EVENTS, ASK_FLOW, ECHO_ERROR, pattern};
 
-/// The services' bound on messages in a queue.
+/// The queue length at which the service reports `Blocked`.
 const BLOCKED_MESSAGES: usize = 256;
 
-/// What happened at the service, in short.
+/// A summary of one event of the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Log {
     Accepted(Conn, u32, u32),
@@ -42,10 +42,10 @@ impl Service {
     pub(crate) fn start(config: ServerConfig, rule: Rule) -> Self {
         let (commands, receiver) = unbounded_channel();
         let log = Arc::<(Mutex<Vec<Log>>, Condvar)>::default();
-        let theirs = Arc::clone(&log);
+        let thread_log = Arc::clone(&log);
         let (ready, is_ready) = std::sync::mpsc::channel();
         let thread = std::thread::spawn(move || {
-            super::block_on(run(config, rule, theirs, receiver, || ready.send(()).unwrap()));
+            super::block_on(run(config, rule, thread_log, receiver, || ready.send(()).unwrap()));
         });
         is_ready.recv().unwrap();
         Self { commands, thread: Some(thread), log }
@@ -56,7 +56,7 @@ impl Service {
         self.commands.send(Command::Flow(level)).unwrap();
     }
 
-    /// Sends an event to every client, without asking what became of it.
+    /// Sends an event to every client, and ignores errors.
     pub(crate) fn event(&self, id: i32, body: Vec<u8>) {
         self.commands.send(Command::Event(id, body)).unwrap();
     }
@@ -72,7 +72,7 @@ impl Service {
         self.log.0.lock().unwrap().clone()
     }
 
-    /// Waits for something to have happened.
+    /// Waits until the log has a matching entry.
     #[track_caller]
     pub(crate) fn wait_for(&self, what: impl Fn(&Log) -> bool) -> Log {
         let (log, changed) = &*self.log;
@@ -85,7 +85,7 @@ impl Service {
         found(&log).unwrap()
     }
 
-    /// Waits until `count` connections have ended; returns why the last did.
+    /// Waits until `count` connections have closed, and returns the reason for the last one.
     #[track_caller]
     pub(crate) fn wait_closed(&self, count: usize) -> String {
         super::eventually("connections to end", || self.closed().len() >= count);
@@ -105,12 +105,12 @@ impl Service {
 impl Drop for Service {
     fn drop(&mut self) {
         let _ = self.commands.send(Command::Stop);
-        let ended = self.thread.take().unwrap().join();
-        assert!(ended.is_ok() || std::thread::panicking(), "the service panicked");
+        let result = self.thread.take().unwrap().join();
+        assert!(result.is_ok() || std::thread::panicking(), "the service panicked");
     }
 }
 
-/// Serves in this thread for ever, for a process that will be killed.
+/// Serves forever in this thread, for a process that will be killed.
 pub(crate) fn serve(config: ServerConfig, rule: Rule, ready: impl FnOnce()) {
     let (_commands, receiver) = unbounded_channel();
     super::block_on(run(config, rule, Arc::default(), receiver, ready));
@@ -127,17 +127,17 @@ async fn run(
     config.limits.queue_blocked_messages = BLOCKED_MESSAGES;
     let server = Server::listen(config, rule).unwrap();
     ready();
-    Turns { server, log, events: BTreeMap::new() }.run(commands).await;
+    EchoLoop { server, log, events: BTreeMap::new() }.run(commands).await;
 }
 
-struct Turns {
+struct EchoLoop {
     server: Server,
     log: Arc<(Mutex<Vec<Log>>, Condvar)>,
-    /// Events still to be sent: next number, how many, how long.
+    /// The events that remain to be sent to each client: the next number, the count and the length.
     events: BTreeMap<Conn, (u32, u32, u32)>,
 }
 
-impl Turns {
+impl EchoLoop {
     async fn run(mut self, mut commands: UnboundedReceiver<Command>) {
         loop {
             tokio::select! {
@@ -212,16 +212,16 @@ impl Turns {
             id => {
                 // A response is eight bytes longer than its request, and may not fit.
                 let answer = self.server.respond(conn, id, ECHO_ERROR, &frame.body);
-                assert!(answer.is_ok() || answer != Err(SendError::Gone) || self.ended(conn));
+                assert!(answer.is_ok() || answer != Err(SendError::Gone) || self.has_ended(conn));
             }
         }
     }
 
-    fn ended(&self, conn: Conn) -> bool {
+    fn has_ended(&self, conn: Conn) -> bool {
         self.server.peer(conn).is_none()
     }
 
-    /// Sends until the queue is full; the rest follows when there is room.
+    /// Sends events until the queue is blocked. The rest follow after `Writable`.
     fn send_events(&mut self, conn: Conn) {
         let Some((mut next, count, len)) = self.events.remove(&conn) else { return };
         while next < count {
@@ -237,8 +237,8 @@ impl Turns {
         }
     }
 
-    /// `Blocked` stands in the server's list until it is taken, so it is seen here
-    /// by the same count.
+    /// The `Blocked` event is not returned until the server is polled again, so this compares the
+    /// queue length with the same threshold.
     fn is_blocked(&self, conn: Conn) -> bool {
         let queued = self.server.connection_stats(conn).map_or(0, |s| s.queued);
         queued >= BLOCKED_MESSAGES as u64
