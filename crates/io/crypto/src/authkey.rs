@@ -28,41 +28,26 @@ impl fmt::Debug for Authkey {
 }
 
 /// Why a key cannot be used. The daemon then refuses to start, and never falls back to clear text.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum KeyError {
-    /// The file cannot be read.
-    Unreadable(PathBuf, io::Error),
-    /// It is no regular file: reading it could wait for ever.
-    NotRegularFile(PathBuf),
-    /// It is shorter than [`MIN_LEN`]: so many bytes.
-    TooShort(PathBuf, usize),
+    #[error(
+        "Could not open {}: {error}; copy the key from another node or create one with \
+         corosync-keygen",
+        path.display()
+    )]
+    Unreadable { path: PathBuf, error: io::Error },
+    /// Reading any other kind of file could block forever.
+    #[error("the key {} is not a regular file", path.display())]
+    NotRegularFile { path: PathBuf },
+    /// The key has only `len` bytes, which is less than [`MIN_LEN`].
+    #[error(
+        "Could only read {} bits of minimum {} bits from {}; create a key with corosync-keygen",
+        len * 8,
+        MIN_LEN * 8,
+        path.display()
+    )]
+    TooShort { path: PathBuf, len: usize },
 }
-
-impl fmt::Display for KeyError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unreadable(path, error) => write!(
-                f,
-                "Could not open {}: {error}; copy the key from another node or create one with \
-                 corosync-keygen",
-                path.display()
-            ),
-            Self::NotRegularFile(path) => {
-                write!(f, "the key {} is not a regular file", path.display())
-            }
-            Self::TooShort(path, len) => write!(
-                f,
-                "Could only read {} bits of minimum {} bits from {}; create a key with \
-                 corosync-keygen",
-                len * 8,
-                MIN_LEN * 8,
-                path.display()
-            ),
-        }
-    }
-}
-
-impl std::error::Error for KeyError {}
 
 /// A key that was read from a file.
 #[derive(Debug)]
@@ -83,7 +68,7 @@ impl Authkey {
     fn validated(source: &Path, bytes: &[u8]) -> Result<Self, KeyError> {
         let bytes = &bytes[..bytes.len().min(MAX_LEN)];
         if bytes.len() < MIN_LEN {
-            return Err(KeyError::TooShort(source.to_path_buf(), bytes.len()));
+            return Err(KeyError::TooShort { path: source.to_path_buf(), len: bytes.len() });
         }
         Ok(Self { bytes: Zeroizing::new(bytes.to_vec()) })
     }
@@ -93,13 +78,13 @@ impl Authkey {
     /// The checks apply to the open file instead of the path, so the file cannot be swapped in
     /// between.
     pub fn load(path: &Path, owner: Option<u32>) -> Result<Loaded, KeyError> {
-        let unreadable = |error| KeyError::Unreadable(path.to_path_buf(), error);
+        let unreadable = |error| KeyError::Unreadable { path: path.to_path_buf(), error };
         // Without `O_NONBLOCK`, a FIFO at this path would block the startup.
         let file = OpenOptions::new().read(true).custom_flags(O_NONBLOCK).open(path);
         let file = file.map_err(unreadable)?;
         let meta = file.metadata().map_err(unreadable)?;
         if !meta.is_file() {
-            return Err(KeyError::NotRegularFile(path.to_path_buf()));
+            return Err(KeyError::NotRegularFile { path: path.to_path_buf() });
         }
         // Allocate more than enough, because a reallocation would leave an unwiped copy of the key.
         let mut bytes = Zeroizing::new(Vec::with_capacity(2 * MAX_LEN));
@@ -161,38 +146,29 @@ mod tests {
     use std::fs::{self, Permissions};
     use std::os::unix::fs::PermissionsExt;
 
+    use tempfile::NamedTempFile;
+
     use super::*;
 
-    /// A temporary file, which is removed on drop.
-    struct Temp(PathBuf);
-
-    impl Temp {
-        fn new(name: &str, content: &[u8], mode: u32) -> Self {
-            let path = std::env::temp_dir().join(format!("authkey-{}-{name}", std::process::id()));
-            fs::write(&path, content).unwrap();
-            fs::set_permissions(&path, Permissions::from_mode(mode)).unwrap();
-            Self(path)
-        }
-    }
-
-    impl Drop for Temp {
-        fn drop(&mut self) {
-            let _ = fs::remove_file(&self.0);
-        }
+    fn key_file(content: &[u8], mode: u32) -> NamedTempFile {
+        let file = NamedTempFile::new().unwrap();
+        fs::write(file.path(), content).unwrap();
+        fs::set_permissions(file.path(), Permissions::from_mode(mode)).unwrap();
+        file
     }
 
     fn material(len: usize) -> Vec<u8> {
         (0..len).map(|n| u8::try_from(n % 251).unwrap()).collect()
     }
 
-    fn load(file: &Temp) -> Result<Loaded, KeyError> {
+    fn load(file: &NamedTempFile) -> Result<Loaded, KeyError> {
         // The test's files belong to the user that runs it.
-        Authkey::load(&file.0, Some(nix::unistd::getuid().as_raw()))
+        Authkey::load(file.path(), Some(nix::unistd::getuid().as_raw()))
     }
 
     #[test]
     fn a_good_key_loads_and_does_not_print() {
-        let file = Temp::new("good", &material(256), 0o400);
+        let file = key_file(&material(256), 0o400);
         let loaded = load(&file).unwrap();
         assert_eq!(loaded.warning, None);
         assert_eq!(format!("{:?}", loaded.key), "Authkey(256 bytes)");
@@ -200,31 +176,30 @@ mod tests {
 
     #[test]
     fn an_exposed_or_trivial_key_gets_a_warning() {
-        let file = Temp::new("readable", &material(256), 0o644);
+        let file = key_file(&material(256), 0o644);
         assert!(load(&file).unwrap().warning.unwrap().contains("chmod 0400"));
-        for (name, mode) in [("world", 0o602), ("all", 0o666)] {
-            let warning = load(&Temp::new(name, &material(256), mode)).unwrap().warning;
+        for mode in [0o602, 0o666] {
+            let warning = load(&key_file(&material(256), mode)).unwrap().warning;
             assert!(warning.unwrap().contains("written by other users"));
         }
-        let uniform = load(&Temp::new("uniform", &[7; 256], 0o400)).unwrap();
+        let uniform = load(&key_file(&[7; 256], 0o400)).unwrap();
         assert!(uniform.warning.unwrap().contains("one byte repeated"));
     }
 
     #[test]
     fn no_key_is_an_error_with_a_remedy() {
-        let error =
-            |content: &[u8], name: &str| load(&Temp::new(name, content, 0o400)).unwrap_err();
-        assert!(matches!(error(&material(127), "short"), KeyError::TooShort(_, 127)));
-        assert!(matches!(error(&[], "empty"), KeyError::TooShort(_, 0)));
+        let error = |content: &[u8]| load(&key_file(content, 0o400)).unwrap_err();
+        assert!(matches!(error(&material(127)), KeyError::TooShort { len: 127, .. }));
+        assert!(matches!(error(&[]), KeyError::TooShort { len: 0, .. }));
         let missing = Authkey::load(Path::new("/nonexistent/authkey"), None).unwrap_err();
         assert!(missing.to_string().contains("corosync-keygen"), "{missing}");
         let directory = Authkey::load(&std::env::temp_dir(), None).unwrap_err();
-        assert!(matches!(directory, KeyError::NotRegularFile(_)), "{directory}");
+        assert!(matches!(directory, KeyError::NotRegularFile { .. }), "{directory}");
     }
 
     #[test]
     fn of_a_long_file_the_first_part_counts() {
-        let long = load(&Temp::new("long", &material(MAX_LEN + 100), 0o400)).unwrap().key;
+        let long = load(&key_file(&material(MAX_LEN + 100), 0o400)).unwrap().key;
         let cut = Authkey::from_bytes(&material(MAX_LEN)).unwrap();
         let other = Authkey::from_bytes(&material(MAX_LEN - 1)).unwrap();
         assert!(long.is_same(&cut) && !long.is_same(&other));

@@ -4,8 +4,6 @@
 //! length in bytes, a word with its state (libqb's chunk magic), and the payload, rounded up to
 //! whole words. A chunk may wrap around the end of the array.
 
-use std::fmt;
-
 /// The state of a chunk that may be read (`QB_RB_CHUNK_MAGIC`).
 pub(crate) const COMMITTED: u32 = 0xA1A1_A1A1;
 /// The state of a chunk that is being written (`QB_RB_CHUNK_MAGIC_ALLOC`).
@@ -29,24 +27,16 @@ pub struct Chunk {
 }
 
 /// Why a chunk cannot be read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChunkError {
-    /// The ring is too small for any chunk, or the cursor lies outside.
+    /// The cursor is out of range, or the ring buffer is too small for any chunk.
+    #[error("a cursor is outside the ring buffer")]
     Outside,
-    /// The state word does not say that the chunk is committed.
+    #[error("a chunk has the invalid state {0:#x}")]
     NotCommitted(u32),
-    /// The length exceeds the ring or the channel.
+    /// The length exceeds the ring buffer's size or the connection's limit.
+    #[error("a chunk of {0} bytes is too long")]
     TooLong(u32),
-}
-
-impl fmt::Display for ChunkError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Outside => f.write_str("a cursor is outside the ring buffer"),
-            Self::NotCommitted(state) => write!(f, "a chunk has the invalid state {state:#x}"),
-            Self::TooLong(len) => write!(f, "a chunk of {len} bytes is too long"),
-        }
-    }
 }
 
 /// Decodes the chunk at word `at` of `ring`, allowing a payload of at most `max` bytes. On success

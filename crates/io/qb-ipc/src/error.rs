@@ -1,33 +1,33 @@
 //! The errors of a client.
 
-use std::fmt;
 use std::io;
 
 /// Why a client's call failed.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The server answered the connection request with this error number.
+    #[error("the server refused: {}", io::Error::from_raw_os_error(*.0))]
     Refused(i32),
-    /// The server is not who it should be.
+    /// The server's credentials are not those that the client requires.
+    #[error("the server is not trusted: {0}")]
     NotAuthentic(String),
-    /// The connection has ended, or nobody serves that name.
+    /// The connection has closed, or no server is listening.
+    #[error("disconnected: {0}")]
     Disconnected(String),
-    /// The server ended before it had answered the connection request.
+    /// The server exited or closed the socket before it answered the connection request.
+    #[error("the server reset the connection before it replied")]
     Reset,
-    /// Held back by flow control, or the channel is full: try again later.
+    /// Flow control is on, or the channel is full. The call may be retried.
+    #[error("the server is not accepting requests at the moment")]
     Again,
-    /// Nothing came within the time given.
+    #[error("timed out")]
     TimedOut,
-    /// The message is longer than the connection carries.
-    TooLong {
-        /// Length with its header, in bytes.
-        len: usize,
-        /// The most that fits, in bytes.
-        max: usize,
-    },
-    /// The server broke the protocol.
+    /// Both lengths are in bytes, and include the header.
+    #[error("a message of {len} bytes exceeds the limit of {max} bytes")]
+    TooLong { len: usize, max: usize },
+    #[error("protocol error from the server: {0}")]
     Malformed(String),
-    /// The operating system refused something.
+    #[error("{0}")]
     Io(io::Error),
 }
 
@@ -52,28 +52,6 @@ impl Error {
         !matches!(self, Self::Again | Self::TimedOut | Self::TooLong { .. })
     }
 }
-
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Refused(errno) => {
-                write!(f, "the server refused: {}", io::Error::from_raw_os_error(*errno))
-            }
-            Self::NotAuthentic(why) => write!(f, "the server is not trusted: {why}"),
-            Self::Disconnected(why) => write!(f, "disconnected: {why}"),
-            Self::Reset => f.write_str("the server reset the connection before it replied"),
-            Self::Again => f.write_str("the server is not accepting requests at the moment"),
-            Self::TimedOut => f.write_str("timed out"),
-            Self::TooLong { len, max } => {
-                write!(f, "a message of {len} bytes exceeds the limit of {max} bytes")
-            }
-            Self::Malformed(what) => write!(f, "protocol error from the server: {what}"),
-            Self::Io(e) => write!(f, "{e}"),
-        }
-    }
-}
-
-impl std::error::Error for Error {}
 
 impl From<io::Error> for Error {
     fn from(e: io::Error) -> Self {

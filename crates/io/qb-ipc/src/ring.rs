@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 
-use crate::chunk::{self, ALLOCATED, COMMITTED, CONSUMED};
+use crate::chunk::{self, ALLOCATED, COMMITTED, CONSUMED, ChunkError};
 use crate::memory::MappedRegion;
 use crate::semaphore::{self, Semaphore};
 
@@ -29,8 +29,17 @@ const SEMAPHORE: usize = 8208;
 const FLOW_CONTROL: usize = 8240;
 
 /// The peer has corrupted a ring buffer.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Broken(pub(crate) String);
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum RingError {
+    #[error("the ring buffer's files were truncated")]
+    Truncated,
+    #[error("read cursor {cursor} is outside the ring buffer of {words} words")]
+    ReadCursorOutside { cursor: u32, words: u32 },
+    #[error("the ring buffer's semaphore overflowed")]
+    SemaphoreOverflow,
+    #[error(transparent)]
+    Chunk(#[from] ChunkError),
+}
 
 /// A ring buffer, whose header file and data file are mapped in one region.
 #[derive(Clone)]
@@ -128,12 +137,8 @@ impl Ring {
         (at + bytes.len()) % self.bytes()
     }
 
-    fn check_not_truncated(&self) -> Result<(), Broken> {
-        if self.is_truncated() {
-            Err(Broken("the ring buffer's files were truncated".into()))
-        } else {
-            Ok(())
-        }
+    fn check_not_truncated(&self) -> Result<(), RingError> {
+        if self.is_truncated() { Err(RingError::Truncated) } else { Ok(()) }
     }
 }
 
@@ -149,17 +154,14 @@ impl RingWriter {
     }
 
     /// Writes the concatenation of `parts` as one chunk. Returns false if there is no room.
-    pub(crate) fn try_write(&mut self, parts: &[&[u8]]) -> Result<bool, Broken> {
+    pub(crate) fn try_write(&mut self, parts: &[&[u8]]) -> Result<bool, RingError> {
         let ring = &self.ring;
         let len: usize = parts.iter().map(|part| part.len()).sum();
         // Acquire pairs with the reader's store, so the reader has finished with the space that is
         // about to be reused.
         let read = ring.word(READ_PT).load(Ordering::Acquire);
         if read >= ring.words {
-            return Err(Broken(format!(
-                "read cursor {read} is outside the ring buffer of {} words",
-                ring.words
-            )));
+            return Err(RingError::ReadCursorOutside { cursor: read, words: ring.words });
         }
         let queued = read == self.cursor && ring.semaphore().value() > 0;
         if !chunk::fits(ring.words, self.cursor, read, queued, len as u64) {
@@ -180,7 +182,7 @@ impl RingWriter {
         // Release publishes the payload, its length and the cursor.
         ring.state(start).store(COMMITTED, Ordering::Release);
         if !ring.semaphore().post() {
-            return Err(Broken("the ring buffer's semaphore overflowed".into()));
+            return Err(RingError::SemaphoreOverflow);
         }
         ring.check_not_truncated()?;
         Ok(true)
@@ -211,7 +213,7 @@ impl RingReader {
         max: u32,
         head: &mut [u8],
         body: &mut Vec<u8>,
-    ) -> Result<Option<usize>, Broken> {
+    ) -> Result<Option<usize>, RingError> {
         let ring = &self.ring;
         if !ring.semaphore().try_wait() {
             ring.check_not_truncated()?;
@@ -220,8 +222,7 @@ impl RingReader {
         // Acquire pairs with the writer's store of `COMMITTED`.
         let state = ring.state(self.cursor).load(Ordering::Acquire);
         let len = ring.data_word(self.cursor).load(Ordering::Relaxed);
-        let chunk = chunk::validate(ring.words, self.cursor, state, len, max)
-            .map_err(|e| Broken(e.to_string()))?;
+        let chunk = chunk::validate(ring.words, self.cursor, state, len, max)?;
         let len = chunk.len as usize;
         let mut at = chunk.payload as usize * 4;
         let head_len = head.len().min(len);

@@ -177,7 +177,7 @@ mod tests {
         assert_eq!(check(Err(RejectReason::NotAuthenticated)), Err(RejectReason::NotAuthenticated));
         assert_eq!(check(Err(RejectReason::Malformed)), Err(RejectReason::Malformed));
         let rejected: Vec<u64> = filter.rejection_counts().map(|(_, count)| count).collect();
-        assert_eq!(refused, [1, 1, 1, 1, 1, 1, 0]);
+        assert_eq!(rejected, [1, 1, 1, 1, 1, 1, 0]);
     }
 
     #[test]

@@ -11,6 +11,16 @@ pub fn start_file(node: Node) -> String {
     format!("datagram_start_{}", node.0)
 }
 
+/// How the file with the stored start is damaged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum StartFileError {
+    #[error("it has {len} bytes instead of 8")]
+    WrongLength { len: usize },
+    /// No higher start exists.
+    #[error("the stored value is out of range")]
+    OutOfRange,
+}
+
 /// A new incarnation whose start is not on disk yet, and which therefore cannot stamp datagrams.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[deprecated = "later:Life=Incarnation"]
@@ -28,18 +38,16 @@ impl Life {
     ///
     /// # Errors
     /// The file is damaged.
-    pub fn begin(sender: Node, stored: Option<&[u8]>, clock: u64) -> Result<Self, String> {
+    pub fn begin(sender: Node, stored: Option<&[u8]>, clock: u64) -> Result<Self, StartFileError> {
         let last = stored.map(|bytes| {
-            let bytes = bytes
-                .try_into()
-                .map_err(|_| format!("it has {} bytes instead of 8", bytes.len()))?;
-            Ok::<u64, String>(u64::from_le_bytes(bytes))
+            let wrong_length = StartFileError::WrongLength { len: bytes.len() };
+            bytes.try_into().map(u64::from_le_bytes).map_err(|_| wrong_length)
         });
         let min_start = match last.transpose()? {
             None => 0,
             Some(_) if mutant::active("CRYPT-6/remove") => 0,
             Some(last) if mutant::active("CRYPT-6/weaken") => last,
-            Some(last) => last.checked_add(1).ok_or("the stored value is out of range")?,
+            Some(last) => last.checked_add(1).ok_or(StartFileError::OutOfRange)?,
         };
         Ok(Self { sender, start: clock.max(min_start) })
     }

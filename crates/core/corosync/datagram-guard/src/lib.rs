@@ -19,7 +19,7 @@ use sansio::cluster::Node;
 use sansio::mutant;
 
 pub use filter::{DatagramFilter, RejectReason, Rejection};
-pub use incarnation::{Life, Stamper, start_file};
+pub use incarnation::{Life, Stamper, StartFileError, start_file};
 pub use log_limiter::Reports;
 use window::ReplayWindow;
 

@@ -26,6 +26,7 @@ impl ReplayWindow {
         if counter > self.highest {
             self.advance(counter);
         }
+        debug_assert!(counter <= self.highest);
         let (word, bit) = bit_position(counter);
         let is_fresh = self.accepted[word] & bit == 0 || mutant::active("CRYPT-4/remove");
         self.accepted[word] |= bit;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use nix::sys::resource::{Resource, getrlimit};
 
 use super::connection::{Connection, shared_bytes};
-use super::handshake::{Handshake, ReceivedRequest, Step};
+use super::handshake::{Handshake, ReceivedRequest};
 use super::poll::EpollToken;
 use super::{Event, Server};
 use crate::access::{Peer, Refusal};
@@ -21,6 +21,32 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// A connection takes one descriptor and nine memory mappings. This keeps all services of a
 /// process below the kernel's default of 65,530 mappings, beyond which allocations fail.
 const MAX_DESCRIPTORS: RawFd = 6000;
+
+/// The limit that a new connection would exceed. Its text follows "the limit is" in the log.
+#[derive(Debug, thiserror::Error)]
+enum LimitExceeded {
+    #[error("{max} bytes per message, and the client asks for {requested}")]
+    MessageSize { max: u32, requested: u32 },
+    #[error("{0} connections per service")]
+    Connections(usize),
+    #[error("{0} connections per user")]
+    UserConnections(usize),
+    #[error("{0} open files for clients other than root")]
+    Descriptors(RawFd),
+    #[error("{0} bytes of shared memory per user")]
+    SharedMemory(u64),
+}
+
+impl LimitExceeded {
+    /// The error number that the client receives.
+    fn errno(&self) -> i32 {
+        match self {
+            Self::MessageSize { .. } => libc::EMSGSIZE,
+            Self::Connections(_) | Self::UserConnections(_) | Self::Descriptors(_) => libc::EMFILE,
+            Self::SharedMemory(_) => libc::ENOMEM,
+        }
+    }
+}
 
 impl Server {
     pub(super) fn accept_clients(&mut self) {
@@ -73,9 +99,9 @@ impl Server {
             // Any local user can cause this, so it is logged at exponentially growing intervals.
             self.dropped_handshakes += 1;
             if self.dropped_handshakes.is_power_of_two() {
-                let (service, most) = (&self.config.service, self.config.limits.handshakes);
+                let (service, max) = (&self.config.service, self.config.limits.handshakes);
                 tracing::warn!(
-                    "Dropping a connection to {service} ({} so far): the limit is {most} \
+                    "Dropping a connection to {service} ({} so far): the limit is {max} \
                      unfinished handshakes",
                     self.dropped_handshakes
                 );
@@ -85,20 +111,16 @@ impl Server {
 
     pub(super) fn advance_handshake(&mut self, number: u64) {
         let Some(handshake) = self.handshakes.get_mut(&number) else { return };
-        let step = handshake.advance();
-        if matches!(step, Step::Waiting) {
-            return;
-        }
+        let Some(result) = handshake.advance().transpose() else { return };
         let Some(handshake) = self.handshakes.remove(&number) else { return };
         self.unwatch(&handshake.stream);
-        match step {
-            Step::Waiting => {}
-            Step::Failed(error) => {
+        match result {
+            Err(error) => {
                 let pid = handshake.connector.pid;
                 tracing::debug!(service = %self.config.service, pid, "handshake failed: {error}");
                 self.stats.failed_handshakes += 1;
             }
-            Step::ReceivedRequest(received) => self.on_connection_request(handshake, received),
+            Ok(received) => self.on_connection_request(handshake, received),
         }
     }
 
@@ -125,13 +147,11 @@ impl Server {
                 return handshake.refuse(errno);
             }
         };
-        if let Some((errno, limit)) =
-            self.limit_reached(&peer, received, handshake.stream.as_raw_fd())
-        {
+        if let Err(limit) = self.check_limits(&peer, received, handshake.stream.as_raw_fd()) {
             let service = &self.config.service;
             tracing::warn!("Refusing a connection to {service} ({peer}): the limit is {limit}");
             self.stats.over_limit += 1;
-            return handshake.refuse(errno);
+            return handshake.refuse(limit.errno());
         }
         let conn = self.config.numbers.next();
         match handshake.finish(&self.config, received, &peer, &access, conn.0) {
@@ -142,8 +162,11 @@ impl Server {
                 handshake.refuse(e.raw_os_error().unwrap_or(libc::EIO));
             }
             Ok((stream, channels, directory, max)) => {
-                let peer_of = peer.clone();
-                self.admit(Connection::new(conn, peer_of, stream, channels, max, directory), peer);
+                let connection_peer = peer.clone();
+                self.admit(
+                    Connection::new(conn, connection_peer, stream, channels, max, directory),
+                    peer,
+                );
             }
         }
     }
@@ -162,42 +185,41 @@ impl Server {
         self.ready.push_back(Event::Accepted { conn, peer });
     }
 
-    /// The limit that this connection would exceed, if any.
-    fn limit_reached(
+    fn check_limits(
         &self,
         peer: &Peer,
         received: ReceivedRequest,
         socket: RawFd,
-    ) -> Option<(i32, String)> {
+    ) -> Result<(), LimitExceeded> {
         let limits = &self.config.limits;
-        let (wanted, most) = (received.request.max_msg_size, self.config.message_max);
-        if wanted > most {
-            let limit = format!("{most} bytes per message, and the client asks for {wanted}");
-            return Some((libc::EMSGSIZE, limit));
+        let (requested, max) = (received.request.max_msg_size, self.config.message_max);
+        if requested > max {
+            return Err(LimitExceeded::MessageSize { max, requested });
         }
         let uid = peer.credentials.uid;
-        let most = limits.connections + if uid == 0 { limits.reserved_for_root } else { 0 };
-        if self.connections.len() >= most {
-            return Some((libc::EMFILE, format!("{most} connections per service")));
+        let max = limits.connections + if uid == 0 { limits.reserved_for_root } else { 0 };
+        if self.connections.len() >= max {
+            return Err(LimitExceeded::Connections(max));
         }
         if uid == 0 {
-            return None;
+            return Ok(());
         }
-        let own = || self.connections.values().filter(|c| c.peer.credentials.uid == uid);
-        let most = limits.connections_per_user;
-        if own().count() >= most {
-            return Some((libc::EMFILE, format!("{most} connections per user")));
+        let of_user = || self.connections.values().filter(|c| c.peer.credentials.uid == uid);
+        if of_user().count() >= limits.connections_per_user {
+            return Err(LimitExceeded::UserConnections(limits.connections_per_user));
         }
         // The kernel allocates the lowest free descriptor, so all below this one are in use.
-        let most = descriptors_for_users();
-        if socket >= most {
-            return Some((libc::EMFILE, format!("{most} open files for clients other than root")));
+        let max = descriptors_for_users();
+        if socket >= max {
+            return Err(LimitExceeded::Descriptors(max));
         }
-        let max = wanted.max(self.config.message_min);
-        let more = shared_bytes(max, self.config.transport == Transport::Shm);
-        let bytes = own().map(Connection::shared_bytes).sum::<u64>() + more;
-        let most = limits.shared_bytes_per_user;
-        (bytes > most).then(|| (libc::ENOMEM, format!("{most} bytes of shared memory per user")))
+        let max_msg_size = requested.max(self.config.message_min);
+        let needed = shared_bytes(max_msg_size, self.config.transport == Transport::Shm);
+        let in_use = of_user().map(Connection::shared_bytes).sum::<u64>();
+        if in_use + needed > limits.shared_bytes_per_user {
+            return Err(LimitExceeded::SharedMemory(limits.shared_bytes_per_user));
+        }
+        Ok(())
     }
 
     pub(super) fn expire_handshakes(&mut self, now: Instant) {

@@ -1,7 +1,7 @@
 //! The server's state of one established connection: channels, send queue, notifications, flow
 //! control and statistics.
 
-use std::io;
+use std::io::{self, Read};
 use std::os::unix::net::UnixStream;
 use std::time::Instant;
 
@@ -14,43 +14,37 @@ use super::queue::{PressureChange, QueuedMessage, SendQueue};
 use crate::access::Peer;
 use crate::directory::Directory;
 use crate::message::{ID_DISCONNECT, REQUEST_HEADER_SIZE, RESPONSE_HEADER_SIZE, response_header};
-use crate::ring::Broken;
 use crate::stats::ConnectionStats;
 use crate::syscall;
-use crate::transport::{SendOutcome, ServerChannels};
+use crate::transport::{ChannelError, SendOutcome, ServerChannels};
 
 /// At most this many notifications are batched, or sent with one system call.
 const MAX_NOTIFICATION_BATCH: usize = 64;
+/// Notifications are read in bulk as they arrive, so that clients do not block on the socket.
+pub(super) const MAX_NOTIFICATIONS_PER_READ: usize = 512;
 
 /// Why a message was neither sent nor queued.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
-    /// There is no such connection, or it is ending.
+    /// The connection does not exist, or is closing.
+    #[error("the connection is gone")]
     Gone,
-    /// The message is longer than the connection carries.
+    #[error("the message is too long for the connection")]
     TooLong,
-    /// The queue is full; the connection is being ended.
+    /// The send queue is full, and the client is disconnected.
+    #[error("the client is not reading its messages")]
     Overrun,
 }
 
-impl std::fmt::Display for SendError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::Gone => "the connection is gone",
-            Self::TooLong => "the message is too long for the connection",
-            Self::Overrun => "the client is not reading its messages",
-        })
-    }
-}
-
-impl std::error::Error for SendError {}
-
-/// How taking a request went.
-pub(super) enum Taken {
-    Request(Frame),
-    Nothing,
-    /// The connection is over, for this reason.
-    End(String),
+/// Why no more requests can be received from a client.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ReceiveError {
+    #[error("the client disconnected")]
+    Disconnected,
+    #[error("protocol error from the client: invalid message ID {0}")]
+    InvalidId(i32),
+    #[error("protocol error from the client: {0}")]
+    Channel(ChannelError),
 }
 
 pub(super) struct Connection {
@@ -128,26 +122,29 @@ impl Connection {
     }
 
     /// Receives the next request, if there is one. After an error, the connection must be closed.
-    pub(super) fn take(&mut self) -> Taken {
-        match self.channels.try_receive(self.max_msg_size) {
-            Ok(None) => Taken::Nothing,
-            Ok(Some((ID_DISCONNECT, _))) => Taken::End("the client disconnected".into()),
+    pub(super) fn try_receive(&mut self) -> Result<Option<Frame>, ReceiveError> {
+        let error = match self.channels.try_receive(self.max_msg_size) {
+            Ok(None) => return Ok(None),
+            Ok(Some((ID_DISCONNECT, _))) => return Err(ReceiveError::Disconnected),
             Ok(Some((id, body))) if id >= 0 => {
                 self.stats.requests += 1;
                 if self.has_queue() {
                     self.brake.on_request();
                 }
                 self.stats.bytes_received += (REQUEST_HEADER_SIZE + body.len()) as u64;
-                Taken::Request(Frame { channel: Channel::Request, id, error: 0, body })
+                return Ok(Some(Frame { channel: Channel::Request, id, error: 0, body }));
             }
-            Ok(Some((id, _))) => self.invalid(&format!("invalid message ID {id}")),
-            Err(Broken(what)) => self.invalid(&what),
-        }
+            Ok(Some((id, _))) => ReceiveError::InvalidId(id),
+            Err(error) => ReceiveError::Channel(error),
+        };
+        self.stats.invalid_requests += 1;
+        Err(error)
     }
 
-    fn invalid(&mut self, what: &str) -> Taken {
-        self.stats.invalid_requests += 1;
-        Taken::End(format!("protocol error from the client: {what}"))
+    /// Discards the client's notifications, so that its stream socket does not fill up. A hangup
+    /// need not be detected here, because epoll always reports it.
+    pub(super) fn drain_notifications(&self) {
+        let _ = (&self.stream).read(&mut [0; MAX_NOTIFICATIONS_PER_READ]);
     }
 
     /// Sends a message, or queues it if its channel is full or has earlier messages queued.
@@ -180,7 +177,10 @@ impl Connection {
 
     /// Sends queued messages until the channels are full. The first result is whether any message
     /// left the queue.
-    pub(super) fn flush(&mut self, limits: &Limits) -> Result<(bool, PressureChange), Broken> {
+    pub(super) fn flush(
+        &mut self,
+        limits: &Limits,
+    ) -> Result<(bool, PressureChange), ChannelError> {
         let (queued, mut pressure) = (self.queue.len(), PressureChange::Unchanged);
         for channel in [Channel::Response, Channel::Event] {
             while let Some(message) = self.queue.front(channel) {
@@ -193,7 +193,7 @@ impl Connection {
                     }
                     SendOutcome::Sent => {
                         let len = header.len() + message.body.len();
-                        self.on_sent(channel, len).map_err(|e| Broken(e.to_string()))?;
+                        self.on_sent(channel, len)?;
                     }
                     SendOutcome::TooLong => {
                         tracing::warn!(
@@ -222,7 +222,7 @@ impl Connection {
         id: i32,
         error: i32,
         body: &[u8],
-    ) -> io::Result<SendOutcome> {
+    ) -> Result<SendOutcome, ChannelError> {
         // A client that receives a response may immediately check for the events that its request
         // caused, so their notifications must precede it. Clients that send bursts do not do that.
         if channel == Channel::Response
@@ -232,15 +232,14 @@ impl Connection {
             self.send_notifications()?;
         }
         let header = response_header(id, error, body.len());
-        let sent = self.channels.try_send(channel, &header, body);
-        let sent = sent.map_err(|Broken(what)| io::Error::other(what))?;
+        let sent = self.channels.try_send(channel, &header, body)?;
         if sent == SendOutcome::Sent {
             self.on_sent(channel, header.len() + body.len())?;
         }
         Ok(sent)
     }
 
-    fn on_sent(&mut self, channel: Channel, len: usize) -> io::Result<()> {
+    fn on_sent(&mut self, channel: Channel, len: usize) -> Result<(), ChannelError> {
         self.stats.bytes_sent += len as u64;
         if channel != Channel::Event {
             self.stats.responses += 1;
@@ -257,7 +256,7 @@ impl Connection {
     }
 
     /// Sends the batched and outstanding notifications, as far as the stream socket has room.
-    pub(super) fn send_notifications(&mut self) -> io::Result<()> {
+    pub(super) fn send_notifications(&mut self) -> Result<(), ChannelError> {
         self.outstanding_notifications += std::mem::take(&mut self.batched_notifications);
         while self.outstanding_notifications > 0 {
             let count = self.outstanding_notifications.min(MAX_NOTIFICATION_BATCH);
@@ -268,7 +267,7 @@ impl Connection {
                     self.stats.send_retries += 1;
                     return Ok(());
                 }
-                Err(e) => return Err(e),
+                Err(e) => return Err(ChannelError::Notification(e)),
             }
         }
         Ok(())
@@ -281,7 +280,7 @@ impl Connection {
     }
 
     fn publish_flow_control(&mut self) {
-        // The application's level takes precedence. Level 1 holds back more clients than level 2.
+        // The application's level takes precedence. Level 1 holds back more requests than level 2.
         let level =
             if self.flow_control == 0 && self.brake.is_applied() { 2 } else { self.flow_control };
         if self.stats.flow_control_state != level {

@@ -6,6 +6,7 @@ use std::os::unix::net::UnixStream;
 use std::time::Instant;
 
 use sansio::edge::Credentials;
+use sansio::wire::Malformed;
 
 use super::config::ServerConfig;
 use crate::access::{FileAccess, Peer};
@@ -36,11 +37,14 @@ pub(super) struct ReceivedRequest {
     pub(super) sender: Credentials,
 }
 
-/// How far a handshake is.
-pub(super) enum Step {
-    Waiting,
-    ReceivedRequest(ReceivedRequest),
-    Failed(String),
+#[derive(Debug, thiserror::Error)]
+pub(super) enum HandshakeError {
+    #[error("the client closed the connection")]
+    Closed,
+    #[error("{0}")]
+    Io(io::Error),
+    #[error("invalid connection request: {0}")]
+    InvalidRequest(Malformed),
 }
 
 impl Handshake {
@@ -53,28 +57,22 @@ impl Handshake {
     }
 
     /// Reads the available bytes, and returns the request once it is complete.
-    pub(super) fn advance(&mut self) -> Step {
+    pub(super) fn advance(&mut self) -> Result<Option<ReceivedRequest>, HandshakeError> {
         while self.len < CONNECTION_REQUEST_SIZE {
             match syscall::receive(&self.stream, &mut self.bytes[self.len..]) {
-                Ok(received) if received.len == 0 => {
-                    return Step::Failed("the client closed the connection".into());
-                }
+                Ok(received) if received.len == 0 => return Err(HandshakeError::Closed),
                 Ok(received) => {
                     self.len += received.len;
                     self.sender = self.sender.or(received.sender.filter(|c| !is_unknown(*c)));
                 }
-                Err(e) if e.kind() == io::ErrorKind::WouldBlock => return Step::Waiting,
+                Err(e) if e.kind() == io::ErrorKind::WouldBlock => return Ok(None),
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
-                Err(e) => return Step::Failed(e.to_string()),
+                Err(e) => return Err(HandshakeError::Io(e)),
             }
         }
-        match message::decode_connection_request(&self.bytes) {
-            Ok(request) => {
-                let sender = self.sender.unwrap_or(self.connector);
-                Step::ReceivedRequest(ReceivedRequest { request, sender })
-            }
-            Err(e) => Step::Failed(format!("invalid connection request: {e}")),
-        }
+        let request = message::decode_connection_request(&self.bytes)
+            .map_err(HandshakeError::InvalidRequest)?;
+        Ok(Some(ReceivedRequest { request, sender: self.sender.unwrap_or(self.connector) }))
     }
 
     /// The client's identity. It counts as user or group 0 only if both the process that connected

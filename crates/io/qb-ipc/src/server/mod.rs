@@ -35,8 +35,8 @@ use crate::syscall;
 
 pub use brake::BrakeLimits;
 pub use config::{ConnNumbers, Limits, ServerConfig};
+use connection::Connection;
 pub use connection::SendError;
-use connection::{Connection, Taken};
 use handshake::Handshake;
 use queue::PressureChange;
 
@@ -234,7 +234,7 @@ impl Server {
         self.send(conn, Channel::Event, id, error, body)
     }
 
-    /// Sends a frame on its channel, where the request channel stands in for the response channel.
+    /// Sends a frame on its channel. A frame of the request channel is sent as a response.
     /// The errors are those of [`Server::respond`].
     pub fn send_frame(&mut self, conn: Conn, frame: &Frame) -> Result<(), SendError> {
         self.send(conn, frame.channel, frame.id, frame.error, &frame.body)
@@ -298,7 +298,7 @@ impl Server {
                     self.watch_stalled(conn);
                 }
                 Err(_) => {
-                    self.disconnect(conn, "the client exited or corrupted its IPC buffers".into())
+                    self.disconnect(conn, "the client exited or corrupted its IPC buffers".into());
                 }
             }
         }
@@ -361,13 +361,13 @@ impl Server {
             if !connection.is_served() {
                 continue;
             }
-            match connection.take() {
-                Taken::Nothing => {}
-                Taken::End(why) => {
-                    self.disconnect(conn, why);
+            match connection.try_receive() {
+                Ok(None) => {}
+                Err(error) => {
+                    self.disconnect(conn, error.to_string());
                     return self.ready.pop_front();
                 }
-                Taken::Request(frame) => {
+                Ok(Some(frame)) => {
                     connection.runnable = true;
                     self.runnable.push_back(conn);
                     self.last_request = Some((conn, frame.body.len()));
@@ -440,6 +440,7 @@ impl Server {
     fn disconnect(&mut self, conn: Conn, why: String) {
         let Some(mut connection) = self.connections.remove(&conn) else { return };
         self.queued_bytes -= connection.queued_bytes();
+        debug_assert!(!self.connections.is_empty() || self.queued_bytes == 0);
         // The client can still read the messages in its channels, and needs their notifications.
         let _ = connection.send_notifications();
         connection.channels.release();

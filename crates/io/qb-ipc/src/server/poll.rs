@@ -13,15 +13,13 @@ use sansio::edge::Conn;
 use tokio::io::unix::AsyncFd;
 
 use super::Server;
-use crate::ring::Broken;
+use super::connection::MAX_NOTIFICATIONS_PER_READ;
 use crate::syscall;
 
 /// The first delay before a full channel is retried. It doubles with each failed attempt.
 pub(super) const MIN_RETRY_DELAY: Duration = Duration::from_millis(1);
 const MAX_RETRY_DELAY: Duration = Duration::from_millis(32);
 const MAX_EPOLL_EVENTS: usize = 64;
-/// Notifications are read in bulk as they arrive, so that clients do not block on the socket.
-pub(super) const MAX_NOTIFICATIONS_PER_READ: usize = 512;
 
 /// Identifies a descriptor in the epoll set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -176,7 +174,7 @@ impl Server {
         let mut requests = Vec::new();
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         while connection.is_served() && requests.len() < super::MAX_REQUESTS_PER_TURN as usize {
-            let super::Taken::Request(frame) = connection.take() else { break };
+            let Ok(Some(frame)) = connection.try_receive() else { break };
             requests.push(super::Event::Request { conn, frame });
         }
         self.ready.extend(requests);
@@ -241,12 +239,12 @@ impl Server {
         };
         let had_outstanding = connection.has_outstanding_notifications();
         let queued_before = connection.queued_bytes();
-        let result = connection.send_notifications().map_err(|e| Broken(e.to_string()));
-        let flushed = result.and_then(|()| connection.flush(&self.config.limits));
+        let flushed =
+            connection.send_notifications().and_then(|()| connection.flush(&self.config.limits));
         self.queued_bytes -= queued_before - connection.queued_bytes();
         match flushed {
-            Err(Broken(what)) => {
-                self.disconnect(conn, format!("the client is gone: {what}"));
+            Err(error) => {
+                self.disconnect(conn, format!("the client is gone: {error}"));
                 false
             }
             Ok((progress, pressure)) => {

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use sansio::edge::Conn;
 
 use super::Server;
-use super::connection::Connection;
 
 /// A client is polled after this many requests within [`BURST_WINDOW`].
 const BURST_REQUESTS: usize = 8;
@@ -91,15 +90,6 @@ impl Server {
             }
         }
         self.next_poll_at = (!self.polled.is_empty()).then(|| now + self.config.patience);
-    }
-}
-
-impl Connection {
-    /// Discards the client's notifications, so that its stream socket does not fill up. A hangup
-    /// need not be detected here, because epoll always reports it.
-    fn drain_notifications(&self) {
-        let mut count = [0; super::poll::MAX_NOTIFICATIONS_PER_READ];
-        let _ = std::io::Read::read(&mut &self.stream, &mut count);
     }
 }
 

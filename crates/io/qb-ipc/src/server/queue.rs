@@ -88,6 +88,7 @@ impl SendQueue {
             Channel::Response | Channel::Request => self.responses.pop_front(),
         };
         self.bytes -= popped.map_or(0, |message| message.len());
+        debug_assert_eq!(self.bytes == 0, self.is_empty());
         let has_room = self.bytes <= limits.queue_blocked_bytes / 2
             && self.len() <= limits.queue_blocked_messages / 2;
         if has_room && self.blocked {

@@ -10,12 +10,13 @@ use std::io;
 use std::path::Path;
 
 use sansio::edge::{Channel, Credentials};
+use sansio::wire::Malformed;
 
 use crate::access::FileAccess;
 use crate::directory::Directory;
 use crate::error::Error;
 use crate::message::{self, ConnectionResponse, RESPONSE_HEADER_SIZE, ResponseHeader};
-use crate::ring::Broken;
+use crate::ring::RingError;
 
 use shm::ShmServer;
 use socket::{SocketClient, SocketServer};
@@ -48,6 +49,27 @@ pub(crate) enum SendOutcome {
     Full,
     /// The kernel does not accept a datagram of this length.
     TooLong,
+}
+
+/// Why a connection's channels are unusable. The connection must be closed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ChannelError {
+    #[error(transparent)]
+    Ring(#[from] RingError),
+    #[error("a request of {len} bytes is too short")]
+    RequestTooShort { len: usize },
+    #[error("{0}")]
+    Header(Malformed),
+    #[error("a message of {arrived} bytes has the size {claimed} in its header")]
+    WrongSize { arrived: usize, claimed: i32 },
+    #[error("a message exceeds the limit of {max} bytes")]
+    TooLong { max: u32 },
+    /// A datagram socket has failed.
+    #[error("socket error: {0}")]
+    Socket(io::Error),
+    /// A notification could not be sent on the stream socket.
+    #[error("{0}")]
+    Notification(io::Error),
 }
 
 /// The parameters for creating the channels of an accepted connection.
@@ -96,7 +118,7 @@ impl ServerChannels {
     }
 
     /// Receives the ID and body of the next request, if there is one.
-    pub(crate) fn try_receive(&mut self, max: u32) -> Result<Option<(i32, Vec<u8>)>, Broken> {
+    pub(crate) fn try_receive(&mut self, max: u32) -> Result<Option<(i32, Vec<u8>)>, ChannelError> {
         match self {
             Self::Shm(c) => c.try_receive(max),
             Self::Socket(c) => c.try_receive(max),
@@ -109,7 +131,7 @@ impl ServerChannels {
         channel: Channel,
         header: &[u8; RESPONSE_HEADER_SIZE],
         body: &[u8],
-    ) -> Result<SendOutcome, Broken> {
+    ) -> Result<SendOutcome, ChannelError> {
         match self {
             Self::Shm(c) => c.try_send(channel, header, body),
             Self::Socket(c) => c.try_send(channel, header, body),
@@ -246,20 +268,24 @@ fn trim_to_declared_size(
     header: usize,
     arrived: usize,
     body: &mut Vec<u8>,
-) -> Result<(), Broken> {
+) -> Result<(), ChannelError> {
     match usize::try_from(claimed) {
         Ok(size) if (header..=arrived).contains(&size) => {
             body.truncate(size - header);
             Ok(())
         }
-        _ => Err(Broken(format!(
-            "a message of {arrived} bytes has the size {claimed} in its header"
-        ))),
+        _ => Err(ChannelError::WrongSize { arrived, claimed }),
     }
 }
 
-impl From<Broken> for Error {
-    fn from(broken: Broken) -> Self {
-        Self::Malformed(broken.0)
+impl From<ChannelError> for Error {
+    fn from(error: ChannelError) -> Self {
+        Self::Malformed(error.to_string())
+    }
+}
+
+impl From<RingError> for Error {
+    fn from(error: RingError) -> Self {
+        ChannelError::Ring(error).into()
     }
 }

@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering;
 
 use sansio::edge::{Channel, Credentials};
 
-use super::{ChannelSetup, SendOutcome, trim_to_declared_size};
+use super::{ChannelError, ChannelSetup, SendOutcome, trim_to_declared_size};
 use crate::chunk;
 use crate::directory::{self, PREFIX};
 use crate::error::Error;
@@ -18,7 +18,7 @@ use crate::memory::{self, MappedRegion};
 use crate::message::{
     self, ConnectionResponse, REQUEST_HEADER_SIZE, RESPONSE_HEADER_SIZE, ResponseHeader,
 };
-use crate::ring::{Broken, HEADER_FILE_MIN, HEADER_FILE_SIZE, Ring, RingReader, RingWriter};
+use crate::ring::{HEADER_FILE_MIN, HEADER_FILE_SIZE, Ring, RingReader, RingWriter};
 
 const CHANNELS: [&str; 3] = ["request", "response", "event"];
 
@@ -56,14 +56,14 @@ impl ShmServer {
         Ok((rings, ConnectionResponse { request, response, event, ..Default::default() }))
     }
 
-    pub(super) fn try_receive(&mut self, max: u32) -> Result<Option<(i32, Vec<u8>)>, Broken> {
+    pub(super) fn try_receive(&mut self, max: u32) -> Result<Option<(i32, Vec<u8>)>, ChannelError> {
         let mut head = [0; REQUEST_HEADER_SIZE];
         let mut body = Vec::new();
         let Some(len) = self.request.try_read(max, &mut head, &mut body)? else { return Ok(None) };
         if len < REQUEST_HEADER_SIZE {
-            return Err(Broken(format!("a request of {len} bytes is too short")));
+            return Err(ChannelError::RequestTooShort { len });
         }
-        let header = message::decode_request_header(&head).map_err(|e| Broken(e.to_string()))?;
+        let header = message::decode_request_header(&head).map_err(ChannelError::Header)?;
         trim_to_declared_size(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
         Ok(Some((header.id, body)))
     }
@@ -73,7 +73,7 @@ impl ShmServer {
         channel: Channel,
         header: &[u8; RESPONSE_HEADER_SIZE],
         body: &[u8],
-    ) -> Result<SendOutcome, Broken> {
+    ) -> Result<SendOutcome, ChannelError> {
         let ring = if channel == Channel::Event { &mut self.event } else { &mut self.response };
         Ok(if ring.try_write(&[header, body])? { SendOutcome::Sent } else { SendOutcome::Full })
     }

@@ -14,7 +14,7 @@ use std::sync::atomic::Ordering;
 
 use sansio::edge::{Channel, Credentials};
 
-use super::{ChannelSetup, SendOutcome, trim_to_declared_size};
+use super::{ChannelError, ChannelSetup, SendOutcome, trim_to_declared_size};
 use crate::directory::{self, PREFIX};
 use crate::error::Error;
 use crate::memory::MappedRegion;
@@ -23,7 +23,6 @@ use crate::message::{
     ResponseHeader,
 };
 use crate::name;
-use crate::ring::Broken;
 use crate::syscall;
 
 /// After dropping this many datagrams from other users, a receive call reports that none is
@@ -141,7 +140,7 @@ impl SocketServer {
         self.control.sent(Channel::Request) > 0
     }
 
-    pub(super) fn try_receive(&mut self, max: u32) -> Result<Option<(i32, Vec<u8>)>, Broken> {
+    pub(super) fn try_receive(&mut self, max: u32) -> Result<Option<(i32, Vec<u8>)>, ChannelError> {
         let mut head = [0; REQUEST_HEADER_SIZE];
         let mut body = Vec::new();
         let sender = self.sender_uid;
@@ -150,9 +149,9 @@ impl SocketServer {
         };
         self.control.add_sent(Channel::Request, -1);
         if len < REQUEST_HEADER_SIZE {
-            return Err(Broken(format!("a request of {len} bytes is too short")));
+            return Err(ChannelError::RequestTooShort { len });
         }
-        let header = message::decode_request_header(&head).map_err(|e| Broken(e.to_string()))?;
+        let header = message::decode_request_header(&head).map_err(ChannelError::Header)?;
         trim_to_declared_size(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
         Ok(Some((header.id, body)))
     }
@@ -162,10 +161,10 @@ impl SocketServer {
         channel: Channel,
         header: &[u8; RESPONSE_HEADER_SIZE],
         body: &[u8],
-    ) -> Result<SendOutcome, Broken> {
+    ) -> Result<SendOutcome, ChannelError> {
         let socket = if channel == Channel::Event { &mut self.event } else { &mut self.response };
         let sent = socket.try_send(header, body, self.max_msg_size);
-        let sent = sent.map_err(|e| Broken(format!("socket error: {e}")))?;
+        let sent = sent.map_err(ChannelError::Socket)?;
         if sent == SendOutcome::Sent {
             self.control.add_sent(channel, 1);
         }
@@ -255,7 +254,7 @@ fn receive(
     max: u32,
     head: &mut [u8],
     body: &mut Vec<u8>,
-) -> Result<Option<usize>, Broken> {
+) -> Result<Option<usize>, ChannelError> {
     for _ in 0..MAX_DROPS_PER_CALL {
         body.clear();
         let got = syscall::next_len(socket).and_then(|len| {
@@ -270,11 +269,11 @@ fn receive(
                 );
             }
             Ok(got) if got.truncated => {
-                return Err(Broken(format!("a message exceeds the limit of {max} bytes")));
+                return Err(ChannelError::TooLong { max });
             }
             Ok(got) => return Ok(Some(got.len)),
             Err(e) if matches!(e.raw_os_error(), Some(libc::EAGAIN | libc::EINTR)) => break,
-            Err(e) => return Err(Broken(format!("socket error: {e}"))),
+            Err(e) => return Err(ChannelError::Socket(e)),
         }
     }
     Ok(None)

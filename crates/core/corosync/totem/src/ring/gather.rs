@@ -82,7 +82,7 @@ impl MembershipLists {
 
     /// The members of the proposed ring.
     pub(crate) fn candidates(&self) -> BTreeSet<Node> {
-        self.proc_list.difference(&self.failed).copied().collect()
+        self.proc_list.difference(&self.failed_list).copied().collect()
     }
 }
 
@@ -355,7 +355,7 @@ impl Gather {
             return Phase::Gather(self);
         }
         ctx.log(Level::Debug, "consensus reached: creating the commit token as the representative");
-        let token = Commit::create(ctx, members);
+        let token = Commit::create_token(ctx, members);
         Commit::enter(ctx, now, self.old_ring, self.lists, token)
     }
 
