@@ -1,4 +1,4 @@
-//! New clients: accepting, the limits, the rule.
+//! Accepts new clients, and applies the access rule and the connection limits to them.
 
 use std::io;
 use std::os::fd::{AsRawFd, RawFd};
@@ -8,71 +8,100 @@ use std::time::{Duration, Instant};
 use nix::sys::resource::{Resource, getrlimit};
 
 use super::connection::{Connection, shared_bytes};
-use super::handshake::{Asked, Handshake, Step};
-use super::poll::Token;
+use super::handshake::{Handshake, ReceivedRequest};
+use super::poll::EpollToken;
 use super::{Event, Server};
 use crate::access::{Peer, Refusal};
 use crate::transport::Transport;
 
-/// Clients accepted before the others get their turn again.
-const ACCEPTS: usize = 64;
-/// How long the listener rests when there are no descriptors left.
-const REST: Duration = Duration::from_millis(100);
+/// At most this many clients are accepted before established connections are served again.
+const MAX_ACCEPTS_PER_TURN: usize = 64;
+/// How long the server stops accepting after an error, such as running out of descriptors.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// A connection takes one descriptor and nine memory mappings. This keeps all services of a
 /// process below the kernel's default of 65,530 mappings, beyond which allocations fail.
-const DESCRIPTORS_MAX: RawFd = 6000;
+const MAX_DESCRIPTORS: RawFd = 6000;
+
+/// The limit that a new connection would exceed. Its text follows "the limit is" in the log.
+#[derive(Debug, thiserror::Error)]
+enum LimitExceeded {
+    #[error("{max} bytes per message, and the client asks for {requested}")]
+    MessageSize { max: u32, requested: u32 },
+    #[error("{0} connections per service")]
+    Connections(usize),
+    #[error("{0} connections per user")]
+    UserConnections(usize),
+    #[error("{0} open files for clients other than root")]
+    Descriptors(RawFd),
+    #[error("{0} bytes of shared memory per user")]
+    SharedMemory(u64),
+}
+
+impl LimitExceeded {
+    /// The error number that the client receives.
+    fn errno(&self) -> i32 {
+        match self {
+            Self::MessageSize { .. } => libc::EMSGSIZE,
+            Self::Connections(_) | Self::UserConnections(_) | Self::Descriptors(_) => libc::EMFILE,
+            Self::SharedMemory(_) => libc::ENOMEM,
+        }
+    }
+}
 
 impl Server {
     pub(super) fn accept_clients(&mut self) {
-        for _ in 0..ACCEPTS {
+        for _ in 0..MAX_ACCEPTS_PER_TURN {
             match self.listener.accept() {
                 Ok((stream, _)) => self.begin_handshake(stream),
                 Err(e) => match e.raw_os_error() {
                     Some(libc::EAGAIN) => return,
                     Some(libc::EINTR | libc::ECONNABORTED) => {}
-                    _ => return self.rest(&e),
+                    _ => return self.pause_accepting(&e),
                 },
             }
         }
     }
 
-    /// The listener would report the same client for ever.
-    fn rest(&mut self, why: &io::Error) {
-        tracing::error!(service = %self.config.service, "cannot accept clients for now: {why}");
+    /// Stops polling the listener for a while. Otherwise the client that could not be accepted
+    /// would keep it readable, and the server would spin.
+    fn pause_accepting(&mut self, error: &io::Error) {
+        tracing::error!(service = %self.config.service, "cannot accept clients for now: {error}");
         self.unwatch(&self.listener);
-        self.accept_again_at = Some(Instant::now() + REST);
+        self.accept_again_at = Some(Instant::now() + ACCEPT_BACKOFF);
     }
 
     fn begin_handshake(&mut self, stream: UnixStream) {
-        let deadline = Instant::now() + self.config.limits.handshake_time;
+        let deadline = Instant::now() + self.config.limits.handshake_timeout;
         let Ok(handshake) = Handshake::new(stream, deadline) else { return };
         if self.handshakes.len() >= self.config.limits.handshakes {
-            self.drop_a_handshake(handshake.maker.uid);
+            self.evict_handshake(handshake.connector.uid);
         }
         let number = self.next_handshake;
         self.next_handshake += 1;
-        if self.watch(&handshake.stream, Token::Handshake(number)).is_ok() {
+        if self.watch(&handshake.stream, EpollToken::Handshake(number)).is_ok() {
             self.handshakes.insert(number, handshake);
             self.advance_handshake(number);
         }
     }
 
-    /// Makes room: the oldest handshake of the same user goes, if there is one,
-    /// else the oldest that is not user 0's, so that strangers lock out nobody.
-    fn drop_a_handshake(&mut self, uid: u32) {
+    /// Drops one pending handshake to make room for a new one from `uid`. The choice keeps
+    /// unprivileged users from locking out others: the oldest handshake of the same user (except
+    /// user 0), or else the oldest of any user but 0, or else the oldest.
+    fn evict_handshake(&mut self, uid: u32) {
         let all = || self.handshakes.iter();
-        let same = all().find(|(_, h)| h.maker.uid == uid && uid != 0);
-        let victim =
-            same.or_else(|| all().find(|(_, h)| h.maker.uid != 0)).or_else(|| all().next());
+        let same_user = all().find(|(_, h)| h.connector.uid == uid && uid != 0);
+        let victim = same_user
+            .or_else(|| all().find(|(_, h)| h.connector.uid != 0))
+            .or_else(|| all().next());
         if let Some(number) = victim.map(|(number, _)| *number) {
             self.handshakes.remove(&number);
             self.stats.over_limit += 1;
-            // Any local user can cause this, so the lines become rarer as it goes on.
+            // Any local user can cause this, so it is logged at exponentially growing intervals.
             self.dropped_handshakes += 1;
             if self.dropped_handshakes.is_power_of_two() {
-                let (service, most) = (&self.config.service, self.config.limits.handshakes);
+                let (service, max) = (&self.config.service, self.config.limits.handshakes);
                 tracing::warn!(
-                    "Dropping a connection to {service} ({} so far): the limit is {most} \
+                    "Dropping a connection to {service} ({} so far): the limit is {max} \
                      unfinished handshakes",
                     self.dropped_handshakes
                 );
@@ -82,25 +111,21 @@ impl Server {
 
     pub(super) fn advance_handshake(&mut self, number: u64) {
         let Some(handshake) = self.handshakes.get_mut(&number) else { return };
-        let step = handshake.advance();
-        if matches!(step, Step::Waiting) {
-            return;
-        }
+        let Some(result) = handshake.advance().transpose() else { return };
         let Some(handshake) = self.handshakes.remove(&number) else { return };
         self.unwatch(&handshake.stream);
-        match step {
-            Step::Waiting => {}
-            Step::Failed(why) => {
-                let pid = handshake.maker.pid;
-                tracing::debug!(service = %self.config.service, pid, "handshake failed: {why}");
+        match result {
+            Err(error) => {
+                let pid = handshake.connector.pid;
+                tracing::debug!(service = %self.config.service, pid, "handshake failed: {error}");
                 self.stats.failed_handshakes += 1;
             }
-            Step::Asked(asked) => self.judge(handshake, asked),
+            Ok(received) => self.on_connection_request(handshake, received),
         }
     }
 
-    /// Who comes before the daemon is ready tries again: no news.
-    fn say_refused(&self, peer: &Peer, refusal: Refusal) {
+    /// A client that connects too early, or on a remote node, is expected and gets no warning.
+    fn log_refusal(&self, peer: &Peer, refusal: Refusal) {
         let service = &self.config.service;
         if refusal == Refusal::NOT_READY {
             tracing::debug!("{service} is not ready: asking {peer} to retry");
@@ -112,43 +137,45 @@ impl Server {
         }
     }
 
-    fn judge(&mut self, handshake: Handshake, asked: Asked) {
-        let peer = handshake.peer(asked.sender);
-        let grant = match (self.rule)(&peer) {
-            Ok(grant) => grant,
+    fn on_connection_request(&mut self, handshake: Handshake, received: ReceivedRequest) {
+        let peer = handshake.peer(received.sender);
+        let access = match (self.rule)(&peer) {
+            Ok(access) => access,
             Err(Refusal(errno)) => {
-                self.say_refused(&peer, Refusal(errno));
+                self.log_refusal(&peer, Refusal(errno));
                 self.stats.refused += 1;
                 return handshake.refuse(errno);
             }
         };
-        if let Some((errno, limit)) = self.limit_reached(&peer, asked, handshake.stream.as_raw_fd())
-        {
+        if let Err(limit) = self.check_limits(&peer, received, handshake.stream.as_raw_fd()) {
             let service = &self.config.service;
             tracing::warn!("Refusing a connection to {service} ({peer}): the limit is {limit}");
             self.stats.over_limit += 1;
-            return handshake.refuse(errno);
+            return handshake.refuse(limit.errno());
         }
         let conn = self.config.numbers.next();
-        match handshake.finish(&self.config, asked, &peer, &grant, conn.0) {
+        match handshake.finish(&self.config, received, &peer, &access, conn.0) {
             Err((handshake, e)) => {
-                let (service, shared) = (&self.config.service, self.config.shared_folder.display());
+                let (service, shared) = (&self.config.service, self.config.shm_root.display());
                 tracing::warn!("Cannot set up a connection to {service} ({peer}) in {shared}: {e}");
                 self.stats.failed_handshakes += 1;
                 handshake.refuse(e.raw_os_error().unwrap_or(libc::EIO));
             }
             Ok((stream, channels, directory, max)) => {
-                let peer_of = peer.clone();
-                self.admit(Connection::new(conn, peer_of, stream, channels, max, directory), peer);
+                let connection_peer = peer.clone();
+                self.admit(
+                    Connection::new(conn, connection_peer, stream, channels, max, directory),
+                    peer,
+                );
             }
         }
     }
 
     fn admit(&mut self, connection: Connection, peer: Peer) {
         let conn = connection.conn;
-        let watched = self.watch(&connection.stream, Token::Stream(conn)).and_then(|()| {
+        let watched = self.watch(&connection.stream, EpollToken::Stream(conn)).and_then(|()| {
             let requests = connection.channels.request_socket();
-            requests.map_or(Ok(()), |socket| self.watch(socket, Token::Requests(conn)))
+            requests.map_or(Ok(()), |socket| self.watch(socket, EpollToken::Requests(conn)))
         });
         if let Err(e) = watched {
             tracing::warn!(service = %self.config.service, %peer, "cannot watch a client: {e}");
@@ -158,37 +185,41 @@ impl Server {
         self.ready.push_back(Event::Accepted { conn, peer });
     }
 
-    /// The limit that one more connection would exceed, and the error for it.
-    fn limit_reached(&self, peer: &Peer, asked: Asked, socket: RawFd) -> Option<(i32, String)> {
+    fn check_limits(
+        &self,
+        peer: &Peer,
+        received: ReceivedRequest,
+        socket: RawFd,
+    ) -> Result<(), LimitExceeded> {
         let limits = &self.config.limits;
-        let (wanted, most) = (asked.request.max_msg_size, self.config.message_max);
-        if wanted > most {
-            let limit = format!("{most} bytes per message, and the client asks for {wanted}");
-            return Some((libc::EMSGSIZE, limit));
+        let (requested, max) = (received.request.max_msg_size, self.config.message_max);
+        if requested > max {
+            return Err(LimitExceeded::MessageSize { max, requested });
         }
         let uid = peer.credentials.uid;
-        let most = limits.connections + if uid == 0 { limits.reserved_for_root } else { 0 };
-        if self.connections.len() >= most {
-            return Some((libc::EMFILE, format!("{most} connections per service")));
+        let max = limits.connections + if uid == 0 { limits.reserved_for_root } else { 0 };
+        if self.connections.len() >= max {
+            return Err(LimitExceeded::Connections(max));
         }
         if uid == 0 {
-            return None;
+            return Ok(());
         }
-        let own = || self.connections.values().filter(|c| c.peer.credentials.uid == uid);
-        let most = limits.connections_per_user;
-        if own().count() >= most {
-            return Some((libc::EMFILE, format!("{most} connections per user")));
+        let of_user = || self.connections.values().filter(|c| c.peer.credentials.uid == uid);
+        if of_user().count() >= limits.connections_per_user {
+            return Err(LimitExceeded::UserConnections(limits.connections_per_user));
         }
-        // The kernel hands out the lowest free number, so all below it are in use.
-        let most = descriptors_for_users();
-        if socket >= most {
-            return Some((libc::EMFILE, format!("{most} open files for clients other than root")));
+        // The kernel allocates the lowest free descriptor, so all below this one are in use.
+        let max = descriptors_for_users();
+        if socket >= max {
+            return Err(LimitExceeded::Descriptors(max));
         }
-        let max = wanted.max(self.config.message_min);
-        let more = shared_bytes(max, self.config.transport == Transport::Shm);
-        let bytes = own().map(Connection::shared_bytes).sum::<u64>() + more;
-        let most = limits.shared_bytes_per_user;
-        (bytes > most).then(|| (libc::ENOMEM, format!("{most} bytes of shared memory per user")))
+        let max_msg_size = requested.max(self.config.message_min);
+        let needed = shared_bytes(max_msg_size, self.config.transport == Transport::Shm);
+        let in_use = of_user().map(Connection::shared_bytes).sum::<u64>();
+        if in_use + needed > limits.shared_bytes_per_user {
+            return Err(LimitExceeded::SharedMemory(limits.shared_bytes_per_user));
+        }
+        Ok(())
     }
 
     pub(super) fn expire_handshakes(&mut self, now: Instant) {
@@ -197,7 +228,7 @@ impl Server {
                 break;
             }
             let handshake = entry.remove();
-            let pid = handshake.maker.pid;
+            let pid = handshake.connector.pid;
             tracing::info!(service = %self.config.service, pid, "client did not finish its handshake");
             self.stats.failed_handshakes += 1;
         }
@@ -207,6 +238,6 @@ impl Server {
 /// How many descriptors the process may have open and still accept a client other than root.
 /// The rest remains for the daemon's own files and children.
 fn descriptors_for_users() -> RawFd {
-    let Ok((limit, _)) = getrlimit(Resource::RLIMIT_NOFILE) else { return DESCRIPTORS_MAX };
-    RawFd::try_from(limit - limit / 8).unwrap_or(RawFd::MAX).min(DESCRIPTORS_MAX)
+    let Ok((limit, _)) = getrlimit(Resource::RLIMIT_NOFILE) else { return MAX_DESCRIPTORS };
+    RawFd::try_from(limit - limit / 8).unwrap_or(RawFd::MAX).min(MAX_DESCRIPTORS)
 }
