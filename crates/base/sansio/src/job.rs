@@ -1,4 +1,4 @@
-//! Slow work beside the loop: a pure function over a snapshot.
+//! Jobs: slow work that runs off the event loop, as a pure function of a snapshot.
 
 use std::fmt;
 
@@ -8,14 +8,14 @@ use std::fmt;
 /// in use take memory.
 pub const STACK_BYTES: usize = 256 << 20;
 
-/// Number of a job, unique in its daemon's life.
+/// The ID of a job. It is not reused while the daemon runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct JobId(pub u64);
 
-/// A handle by which a job asks whether its result is still wanted.
+/// Lets a running job check whether it has been cancelled.
 ///
-/// A job polls it at phase boundaries; the driver says yes when the core sent
-/// `CancelJob`, when a newer job of the kind waits, or at shutdown.
+/// A job should poll this between its phases. The driver cancels a job when the core sends
+/// `CancelJob`, when a newer job of the same kind is queued, and at shutdown.
 pub struct Cancel<'a>(&'a (dyn Fn() -> bool + Sync));
 
 impl<'a> Cancel<'a> {
@@ -24,28 +24,27 @@ impl<'a> Cancel<'a> {
         Self(flag)
     }
 
-    /// Whether the result is no longer wanted; the job may then return anything.
+    /// Whether the result is no longer needed. If so, the job may return any value.
     pub fn is_cancelled(&self) -> bool {
         (self.0)()
     }
 }
 
-/// One kind of slow work of a daemon (or an enum of several) with its snapshot.
+/// A piece of slow work together with all the data that it needs. A daemon with several kinds of
+/// job uses an enum.
 ///
-/// `run` depends on nothing but `self`: the driver may run it on another thread,
-/// late, or twice. A panic in it becomes the input `JobFailed`.
+/// `run` must depend only on `self`, because the driver may run it on another thread, late, or
+/// twice. A panic in it becomes the input `JobFailed`.
 pub trait Job: Clone + fmt::Debug + PartialEq + Send + 'static {
-    /// What it finds out.
     type Outcome: Clone + fmt::Debug + PartialEq + Send + 'static;
 
-    /// Name of the kind; at most one job of a kind runs at a time.
+    /// The name of this kind of job. At most one job of each kind runs at a time.
     fn kind(&self) -> &'static str;
 
-    /// Does the work.
     fn run(&self, cancel: &Cancel<'_>) -> Self::Outcome;
 }
 
-/// For daemons without slow work: no job can be made.
+/// The job type of a daemon that has no jobs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NoJob {}
 
@@ -61,21 +60,23 @@ impl Job for NoJob {
     }
 }
 
-/// A core's side of one kind of job: at most one under way, and a result is
-/// taken only from that one and only when its base version still stands.
+/// A core's bookkeeping for one kind of job. It allows one pending job, and accepts a result only
+/// if the data that the job was started from is still current.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JobSlot {
+    /// The pending job, and the version of the data that it works on.
     running: Option<(JobId, u64)>,
     next: u64,
 }
 
 impl JobSlot {
-    /// Whether a job of this slot is under way.
+    /// Whether a job is pending.
     pub fn is_busy(&self) -> bool {
         self.running.is_some()
     }
 
-    /// Takes the slot for a job over version `base`; None while one is under way.
+    /// Allocates the ID for a job that works on version `base` of the data. Returns `None` while
+    /// another job is pending.
     pub fn start(&mut self, base: u64) -> Option<JobId> {
         if self.is_busy() {
             return None;
@@ -86,8 +87,8 @@ impl JobSlot {
         Some(id)
     }
 
-    /// Frees the slot if `id` holds it, and says whether its result is fresh:
-    /// made from `version`, the one that stands now.
+    /// Frees the slot if job `id` holds it. Returns whether the result is usable, which requires
+    /// that the job was started from `version`, the current version.
     pub fn finish(&mut self, id: JobId, version: u64) -> bool {
         let Some((running, base)) = self.running else { return false };
         if running != id {
@@ -107,7 +108,7 @@ mod tests {
         let mut slot = JobSlot::default();
         let first = slot.start(1).unwrap();
         assert_eq!(slot.start(1), None);
-        assert!(!slot.finish(JobId(99), 1), "a stranger's result");
+        assert!(!slot.finish(JobId(99), 1), "the result of an unknown job");
         assert!(slot.is_busy());
         assert!(!slot.finish(first, 2), "the base moved on");
         let second = slot.start(2).unwrap();

@@ -1,19 +1,19 @@
-//! The core contract.
+//! The contract between a daemon's logic and the code that does its I/O.
 //!
-//! Every daemon is a [`Core`]: a deterministic state machine that reads no
-//! clock, socket, file, environment or random source. Its driver (`host` in a
-//! process, `world` in the simulator, a test, or `replay` at the desk) keeps the
-//! same rules:
+//! Every daemon is a [`Core`]: a deterministic state machine that reads no clock, socket, file,
+//! environment variable or random source. A *driver* runs it: `host` in a process, the simulator, a
+//! unit test, or the replay of a flight recording. Every driver follows these rules:
 //!
 //! 1. A deadline that has passed is handled before any input.
-//! 2. After *each* input, and after each deadline, all outputs are drained.
-//! 3. Time only arrives as [`Now`], and never runs backwards in `mono`.
+//! 2. All outputs are drained after *each* input and each deadline.
+//! 3. Time reaches the core only as [`Now`], whose `mono` never decreases.
 //!
-//! Invariants: the outbox is empty when a handler is entered, each handler's
-//! worst case fits its bound, and nothing that a core iterates over is
-//! unordered. [`edge`] is the vocabulary between a daemon's outermost core and
-//! its driver; inner cores speak their own types and are owned, fed and drained
-//! by the core around them.
+//! A core can therefore rely on an empty outbox when a handler starts. In return, the outputs of
+//! one handler must fit the bound of its [`Outbox`], and it must not iterate over an unordered
+//! collection.
+//!
+//! [`edge`] defines the inputs and outputs of a daemon's outermost core. That core may own inner
+//! cores with their own input and output types, and then acts as their driver.
 
 pub mod cluster;
 pub mod edge;
@@ -35,56 +35,57 @@ pub use rng::Rng;
 pub use time::{Mono, Now, Wall};
 pub use timer::{TimerId, TimerTable};
 
-/// A deterministic state machine: one way in, one way out, one deadline.
+/// A deterministic state machine with one stream of inputs, one stream of outputs and one next
+/// deadline.
 pub trait Core {
-    /// What can happen to it.
     type Input;
-    /// What it wants done; plain data that a test compares with `==`.
+    /// A command for the driver. It is plain data, so that tests can compare it with `==`.
     type Output;
 
-    /// Takes one input. Outputs wait for [`Core::poll_output`].
+    /// Handles one input, and queues the resulting outputs for [`Core::poll_output`].
     fn handle(&mut self, now: Now, input: Self::Input);
 
-    /// Called when [`Core::poll_timeout`] has been reached. Handles *one* due
-    /// deadline; the driver drains and asks again.
+    /// Handles *one* due deadline. The driver calls this when the time of [`Core::poll_timeout`] is
+    /// reached, then drains the outputs and polls again.
     fn handle_timeout(&mut self, now: Now);
 
-    /// The next output, in the order in which it was decided.
+    /// Takes the oldest queued output.
     fn poll_output(&mut self) -> Option<Self::Output>;
 
-    /// When [`Core::handle_timeout`] wants to be called, if at all.
+    /// When the driver must next call [`Core::handle_timeout`], if at all.
     fn poll_timeout(&self) -> Option<Mono>;
 
-    /// The longest gap of the driver's loop that this core can overlook; a
-    /// longer one becomes the input `Paused`. None: never told.
+    /// The longest stall of the driver's event loop that this core tolerates. The driver reports a
+    /// longer one as the input `Paused`. With `None`, it reports no stall.
     fn pause_limit(&self) -> Option<std::time::Duration> {
         None
     }
 }
 
-/// What a campaign asks a core for, to say which states and timers it reached.
+/// Exposes a core's states and timers, so that a simulator campaign can report which of them it
+/// covered.
 pub trait Inspect {
-    /// Every state by name.
+    /// The names of all states.
     fn states() -> &'static [&'static str]
     where
         Self: Sized;
 
-    /// Every timer by name.
+    /// The names of all timers.
     fn timers() -> Vec<&'static str>
     where
         Self: Sized;
 
-    /// The state it is in.
+    /// The name of the current state.
     fn state(&self) -> &'static str;
 
-    /// The timer that fired last, if one has.
+    /// The name of the timer that fired last, if any.
     fn last_timer(&self) -> Option<&'static str>;
 }
 
-/// Feeds one input and drains, by the driver's rules: due deadlines first.
+/// Handles the due deadlines and then `input`, and returns all outputs.
 ///
-/// For tests and for `replay`; the real drivers interleave their own work
-/// between the steps, in the same order.
+/// This is a minimal driver for tests. Real drivers use the same order, but execute the outputs
+/// between the steps.
 pub fn step<C: Core>(core: &mut C, now: Now, input: C::Input) -> Vec<C::Output> {
     let mut outputs = run_due(core, now);
     core.handle(now, input);

@@ -1,8 +1,7 @@
-//! Planted mistakes, by which a campaign proves that its oracles see.
+//! Mutants: deliberate bugs that prove that the tests detect a broken safety rule.
 //!
-//! A safety requirement of `docs/spec` names the function that enforces it; the
-//! function asks [`active`] for the two mutants of the requirement, one that
-//! removes the rule and one that weakens it:
+//! Each safety rule in `docs/spec` names the function that enforces it. That function checks
+//! [`active`] for the rule's two mutants, one that removes the rule and one that weakens it:
 //!
 //! ```
 //! # let (votes, expected) = (1, 3);
@@ -34,7 +33,7 @@ mod switch {
         ACTIVE.with(|cell| cell.get() == Some(name))
     }
 
-    /// Switches one mutant on, or all off.
+    /// Switches one mutant on for this thread. `None` switches it off.
     pub fn set(name: Option<&'static str>) {
         ACTIVE.with(|cell| cell.set(name));
     }

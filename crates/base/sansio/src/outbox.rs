@@ -1,13 +1,12 @@
-//! Outputs on their way to the driver.
+//! The queue of a core's outputs.
 
 use std::collections::VecDeque;
 
-/// A queue of outputs with a bound that its core knows it cannot reach.
+/// A bounded queue of outputs.
 ///
-/// The driver drains after each input, so the bound is the worst case of *one*
-/// handler. Reaching it is a mistake in the core, not a condition of the
-/// cluster: hence an assertion. What peers or clients can make long has a bound
-/// of its own before it gets here.
+/// The driver drains it after each input, so the bound must cover the worst case of *one* handler.
+/// Exceeding it is a bug in the core, and panics. A list whose length peers or clients control
+/// needs its own limit before it is turned into outputs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outbox<O> {
     queue: VecDeque<O>,
@@ -15,7 +14,7 @@ pub struct Outbox<O> {
 }
 
 impl<O> Outbox<O> {
-    /// An empty outbox for at most `bound` outputs of one handler.
+    /// Creates an outbox that holds at most `bound` outputs.
     pub fn with_bound(bound: usize) -> Self {
         Self { queue: VecDeque::new(), bound }
     }
@@ -23,7 +22,7 @@ impl<O> Outbox<O> {
     /// Appends an output.
     ///
     /// # Panics
-    /// When one handler produced more than the bound.
+    /// If the outbox is full.
     pub fn push(&mut self, output: O) {
         assert!(self.queue.len() < self.bound, "one input gave more than {} outputs", self.bound);
         self.queue.push_back(output);
@@ -34,18 +33,18 @@ impl<O> Outbox<O> {
         self.queue.pop_front()
     }
 
-    /// How many outputs wait.
     pub fn len(&self) -> usize {
         self.queue.len()
     }
 
-    /// Whether half of the room is taken. One message may give cause for any number of lines of
-    /// the log: a core leaves them out from here on, and has room for what must be done.
+    /// Whether at least half of the bound is used. One message can cause any number of log lines,
+    /// so a core drops further lines from then on, to keep room for essential outputs.
+    #[deprecated = "later:is_crowded=is_half_full"]
     pub fn is_crowded(&self) -> bool {
         self.queue.len() >= self.bound / 2
     }
 
-    /// Whether nothing waits; true whenever a handler is entered.
+    /// Always true when a handler starts.
     pub fn is_empty(&self) -> bool {
         self.queue.is_empty()
     }

@@ -1,41 +1,40 @@
-//! What the flight recorder keeps of an input, and how it comes back.
+//! What a core implements so that its inputs can be recorded and replayed.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use crate::Core;
 
-/// An input as it is written down: bytes of the core's own making, without
-/// secrets, perhaps without bulk.
+/// An input as the flight recorder stores it. The core chooses the encoding, removes secrets, and
+/// may omit a large payload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// Name of the input's kind, for people and filters: `datagram`, `frame`.
+    /// The input's type, such as `datagram` or `frame`.
     pub kind: &'static str,
-    /// What [`Recorded::restore`] makes the input from again.
+    /// The bytes that [`Recorded::restore`] decodes.
     pub body: Vec<u8>,
-    /// What was left out, if anything: replay cannot bring it back.
+    /// Describes the omitted payload, if any. A replay cannot restore it.
     pub elided: Option<Elided>,
 }
 
-/// Bulk that a record leaves out.
+/// The length and hash of a payload that a record omits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Elided {
-    /// Its length in bytes.
     pub len: u64,
-    /// Its 64-bit FNV-1a hash: to compare two nodes' copies, not to trust.
+    /// 64-bit FNV-1a. It is good enough to compare the copies of two nodes, but is not
+    /// cryptographic.
     pub hash: u64,
 }
 
 impl Elided {
-    /// Describes `bytes`.
     pub fn of(bytes: &[u8]) -> Self {
         let fold = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3);
         Self { len: bytes.len() as u64, hash: bytes.iter().fold(0xcbf2_9ce4_8422_2325, fold) }
     }
 }
 
-/// Secrets of a recording, each replaced by a number: the same secret gets the
-/// same number, and the number says nothing about it (a hash could be guessed).
+/// Assigns the numbers that replace secrets in a recording.
+///
+/// Equal secrets get equal numbers. Unlike a hash, a number cannot be used to check a guess.
 #[derive(Clone, Debug, Default)]
 pub struct Secrets {
     numbers: BTreeMap<Vec<u8>, u64>,
@@ -43,7 +42,7 @@ pub struct Secrets {
 }
 
 impl Secrets {
-    /// The number that stands for `secret`, from 1.
+    /// The number that replaces `secret`. Numbers start at 1.
     pub fn number(&mut self, secret: &[u8]) -> u64 {
         self.replacements += 1;
         if let Some(number) = self.numbers.get(secret) {
@@ -76,45 +75,31 @@ impl Drop for Secrets {
     }
 }
 
-/// Why a record cannot become an input again.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Why a record cannot be decoded into an input.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// The record leaves bulk out.
+    /// The record omits its payload.
+    #[error("its payload was not recorded")]
     Elided,
-    /// The bytes are not this core's.
-    Malformed(crate::wire::Malformed),
-    /// The kind is not known to this version of the core.
+    /// The bytes are not in this core's encoding.
+    #[error(transparent)]
+    Malformed(#[from] crate::wire::Malformed),
+    /// This version of the core does not know the record's kind.
+    #[error("unknown input type \"{0}\"")]
     UnknownKind(String),
-}
-
-impl fmt::Display for RecordError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Elided => write!(f, "its payload was not recorded"),
-            Self::Malformed(why) => write!(f, "{why}"),
-            Self::UnknownKind(kind) => write!(f, "unknown input type \"{kind}\""),
-        }
-    }
-}
-
-impl std::error::Error for RecordError {}
-
-impl From<crate::wire::Malformed> for RecordError {
-    fn from(why: crate::wire::Malformed) -> Self {
-        Self::Malformed(why)
-    }
 }
 
 /// A core whose inputs can be recorded and replayed.
 pub trait Recorded: Core + Sized {
-    /// Writes an input down without its secrets. No default: each core decides.
+    /// Encodes an input without its secrets. There is no default, because each core must decide
+    /// what is secret.
     fn redact(input: &Self::Input, secrets: &mut Secrets) -> Record;
 
-    /// Makes the input from its record again.
+    /// Decodes what [`Recorded::redact`] has encoded.
     fn restore(kind: &str, body: &[u8], elided: Option<Elided>)
     -> Result<Self::Input, RecordError>;
 
-    /// A text that stands for `output` when a replay is compared with its recording. None: the
+    /// A text that replaces `output` when a replay is compared with its recording. With `None`, the
     /// output itself is compared.
     ///
     /// A core needs this for outputs that contain what its recording withholds, and for jobs whose
@@ -123,17 +108,18 @@ pub trait Recorded: Core + Sized {
         None
     }
 
-    /// The whole state, where the core can give it: a segment that starts with
-    /// one replays without those before it. Without any, recordings replay from
-    /// the start of the process.
+    /// Serializes the core's whole state, if it can.
+    ///
+    /// A segment that starts with a snapshot can be replayed without the earlier segments.
+    /// Otherwise a replay must start at the start of the process.
     fn snapshot(&self) -> Option<Vec<u8>> {
         None
     }
 
-    /// A core in the state of a snapshot.
+    /// Builds a core from a snapshot.
     ///
     /// # Errors
-    /// When it is none of this core.
+    /// The bytes are not a snapshot of this core.
     fn resume(_snapshot: &[u8]) -> Result<Self, RecordError> {
         Err(RecordError::UnknownKind("snapshot".into()))
     }

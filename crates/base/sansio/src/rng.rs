@@ -1,7 +1,7 @@
-//! Random numbers from a seed, for back-off, dampening and the simulator.
+//! Seeded random numbers, for back-off, dampening and the simulator.
 //!
-//! Never for keys, nonces or ids that grant anything: those come from the
-//! operating system.
+//! Never use them for keys, nonces or IDs that grant access. Those must come from the operating
+//! system.
 
 /// xoshiro256** seeded by splitmix64 (Blackman and Vigna, public domain
 /// algorithms): small, fast, and the same on every machine.
@@ -19,13 +19,11 @@ fn splitmix(seed: &mut u64) -> u64 {
 }
 
 impl Rng {
-    /// The generator of `seed`.
     pub fn new(seed: u64) -> Self {
         let mut s = seed;
         Self { state: std::array::from_fn(|_| splitmix(&mut s)) }
     }
 
-    /// The next 64 bits.
     pub fn next_u64(&mut self) -> u64 {
         let [a, b, c, d] = self.state;
         let result = b.wrapping_mul(5).rotate_left(7).wrapping_mul(9);
@@ -40,25 +38,25 @@ impl Rng {
         u64::try_from(wide >> 64).expect("the high half fits")
     }
 
-    /// A number from `low` to `high`, both included; `low` when they cross.
+    /// A number in `low..=high`, or `low` if `high` is smaller.
     pub fn range(&mut self, low: u64, high: u64) -> u64 {
         let span = high.saturating_sub(low);
         low + if span == u64::MAX { self.next_u64() } else { self.below(span + 1) }
     }
 
-    /// True in `per_mille` of 1000 cases.
+    /// Returns true with a probability of `per_mille` / 1000.
     pub fn chance(&mut self, per_mille: u32) -> bool {
         self.below(1000) < u64::from(per_mille)
     }
 
-    /// One of `items`, if there is one.
+    /// A random item, or `None` if there is none.
     pub fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         let index = usize::try_from(self.below(items.len() as u64)).ok()?;
         items.get(index)
     }
 
-    /// An independent generator, so that one consumer's draws don't shift
-    /// another's.
+    /// Derives an independent generator, so that the draws of one consumer do not shift those of
+    /// another.
     pub fn fork(&mut self, label: u64) -> Rng {
         Rng::new(self.next_u64() ^ label.wrapping_mul(0x9e37_79b9_7f4a_7c15))
     }

@@ -4,7 +4,6 @@
 //! core. A setup is a version byte followed by its [`Field`]s, in the order that the daemon's
 //! `config.rs` gives them.
 
-use std::fmt;
 use std::time::Duration;
 
 use crate::wire::{Malformed, Reader, Writer};
@@ -18,38 +17,18 @@ const VERSION: u8 = 1;
 const AGENT_PATH: &str = "OCF_RA_PATH";
 
 /// Why a core cannot be built from a recording.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SetupError {
-    /// The recording has no setup.
+    #[error(
+        "the release that made this recording did not store the daemon's setup, so the \
+         recording can be printed but not replayed"
+    )]
     Missing,
-    /// The setup is in a format that this build does not know.
+    #[error("it has the unknown format {0}; use the release that made the recording")]
     UnknownVersion(u8),
-    /// The setup is damaged, or belongs to another daemon.
-    Malformed(Malformed),
-}
-
-impl fmt::Display for SetupError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Missing => f.write_str(
-                "the release that made this recording did not store the daemon's setup, so the \
-                 recording can be printed but not replayed",
-            ),
-            Self::UnknownVersion(version) => write!(
-                f,
-                "it has the unknown format {version}; use the release that made the recording"
-            ),
-            Self::Malformed(why) => write!(f, "{why}"),
-        }
-    }
-}
-
-impl std::error::Error for SetupError {}
-
-impl From<Malformed> for SetupError {
-    fn from(why: Malformed) -> Self {
-        Self::Malformed(why)
-    }
+    /// The setup is corrupt, or belongs to another daemon.
+    #[error(transparent)]
+    Malformed(#[from] Malformed),
 }
 
 /// A value that can be part of a setup.
@@ -107,7 +86,7 @@ impl SetupReader<'_> {
     }
 }
 
-/// The setup that consists of the fields that `write` appends.
+/// Encodes a setup from the fields that `write` appends.
 pub fn encode(write: impl FnOnce(&mut SetupWriter)) -> Vec<u8> {
     let mut w = SetupWriter(Writer::new());
     w.put(&VERSION);
@@ -115,7 +94,7 @@ pub fn encode(write: impl FnOnce(&mut SetupWriter)) -> Vec<u8> {
     w.0.finish()
 }
 
-/// Lets `read` read the fields of a setup.
+/// Checks the version of a setup, and calls `read` to decode its fields.
 ///
 /// # Errors
 /// The setup is missing, has another version, or does not end where `read` stops.
@@ -134,8 +113,9 @@ pub fn decode<T>(
     Ok(value)
 }
 
-/// A child's environment without the values that [`SetupWriter::put_environment`] withholds of
-/// `inherited`. The result is the same in a daemon and in its replay.
+/// Returns a child's environment with the values of the `inherited` variables blanked. A recording
+/// withholds those values (see [`SetupWriter::put_environment`]), so only this form is the same in
+/// a daemon and in its replay.
 pub fn without_inherited_values(
     variables: &[(String, String)],
     inherited: &[(String, String)],
@@ -298,7 +278,7 @@ impl Field for Reset {
 mod tests {
     use super::*;
 
-    fn round_trip<T: Field + PartialEq + fmt::Debug>(value: &T) {
+    fn round_trip<T: Field + PartialEq + std::fmt::Debug>(value: &T) {
         let mut bytes = encode(|w| value.put(w));
         assert_eq!(decode(&bytes, T::get).as_ref(), Ok(value));
         for end in 0..bytes.len() {

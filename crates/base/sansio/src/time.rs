@@ -1,16 +1,16 @@
-//! Time as cores see it: handed in, never read.
+//! Time for cores. The driver passes it in with each input; a core never reads a clock.
 
 use std::fmt;
 use std::ops::{Add, Sub};
 use std::time::Duration;
 
-/// Nanoseconds of CLOCK_BOOTTIME (or of virtual time): only grows, counts while
-/// the machine sleeps, says nothing about the calendar.
+/// A monotonic time in nanoseconds: `CLOCK_BOOTTIME`, or the simulator's virtual time. It keeps
+/// counting while the machine is suspended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Mono(pub u64);
 
-/// Nanoseconds since 1970-01-01 UTC: may jump either way, is only shown or
-/// compared with times that people wrote.
+/// Nanoseconds since 1970-01-01 UTC. This clock can jump in either direction, so use it only for
+/// display and for comparison with times that people have configured.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Wall(pub i64);
 
@@ -19,14 +19,14 @@ pub struct Wall(pub i64);
 pub struct Now {
     /// For deadlines and intervals.
     pub mono: Mono,
-    /// For people.
+    /// For display and calendar times.
     pub wall: Wall,
     /// Seconds east of UTC of the local time zone at `wall`.
     pub utc_offset_s: i32,
 }
 
 impl Mono {
-    /// Time since `earlier`, zero if that is later.
+    /// The time since `earlier`, or zero if `earlier` is later.
     pub fn since(self, earlier: Mono) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -35,7 +35,7 @@ impl Mono {
 impl Add<Duration> for Mono {
     type Output = Mono;
 
-    /// Saturates at the end of time instead of wrapping into the past.
+    /// Saturates instead of wrapping into the past.
     fn add(self, span: Duration) -> Mono {
         let nanos = u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
         Mono(self.0.saturating_add(nanos))

@@ -1,5 +1,7 @@
-//! Timers are a table, not handles: arming overwrites, disarming clears, and a
-//! stale firing cannot happen.
+//! A core's timers, as a table with one deadline for each.
+//!
+//! Arming a timer overwrites its deadline and disarming clears it. There are no handles, so a stale
+//! timer cannot fire.
 
 use crate::Mono;
 
@@ -31,7 +33,7 @@ impl<T: TimerId> TimerTable<T> {
         Self::default()
     }
 
-    /// Arms `timer`, forgetting a deadline that it had.
+    /// Arms `timer`, replacing any previous deadline.
     pub fn arm(&mut self, timer: T, at: Mono) {
         self.deadlines[index(timer)] = Some(at);
     }
@@ -46,7 +48,7 @@ impl<T: TimerId> TimerTable<T> {
         self.deadlines[index(timer)] = None;
     }
 
-    /// Disarms all.
+    /// Disarms all timers.
     pub fn clear(&mut self) {
         self.deadlines.fill(None);
     }

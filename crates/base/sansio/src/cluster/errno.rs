@@ -1,5 +1,5 @@
-//! What the system's error numbers mean, by glibc's names and texts on Linux
-//! (x86-64 and aarch64 agree).
+//! The names and messages of error numbers, as glibc has them on Linux. They are the same on x86-64
+//! and aarch64.
 
 /// The message for an error number, as `strerror` returns it.
 pub fn text(number: i32) -> String {
@@ -23,7 +23,7 @@ fn row(number: i32) -> Option<&'static (i32, Option<&'static str>, &'static str)
     ERRNO.iter().find(|(known, _, _)| *known == number)
 }
 
-/// Number, name, text. Without a name: `crm_error` knows the text alone.
+/// The number, name and message. The name is `None` where `crm_error` prints only the message.
 const ERRNO: &[(i32, Option<&str>, &str)] = &[
     (1, Some("EPERM"), "Operation not permitted"),
     (2, Some("ENOENT"), "No such file or directory"),

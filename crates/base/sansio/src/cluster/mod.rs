@@ -1,20 +1,20 @@
-//! Types that every part of the stack speaks.
+//! Node IDs, ring IDs and other types that both Corosync and Pacemaker use.
 
 pub mod errno;
 pub mod ring;
 
 use std::fmt;
 
-/// A cluster node by its number (`nodeid` in corosync.conf), from 1.
+/// A cluster node's ID (`nodeid` in corosync.conf). IDs start at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Node(pub u32);
 
-/// Identity of a membership: who formed it, and a number that only grows.
+/// The ID of a totem membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RingId {
-    /// Grows with every membership that a node installs.
+    /// Increases with every membership that a node installs.
     pub seq: u64,
-    /// The ring's representative.
+    /// The representative, which is the node that formed the ring.
     pub rep: Node,
 }
 

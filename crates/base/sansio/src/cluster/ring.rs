@@ -1,45 +1,39 @@
-//! What a ring hands out to the services above it, and what they ask of it.
+//! The events that the totem ring delivers to the services above it.
 //!
-//! Events are totally ordered: configuration changes and messages arrive in the
-//! same order on all nodes that go together (extended virtual synchrony).
+//! Events are totally ordered: nodes that move from one ring to the next together see the same
+//! messages and configuration changes in the same order (extended virtual synchrony).
 
 use std::collections::BTreeSet;
 
 use crate::cluster::{Node, RingId};
 
-/// What the ring hands out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A message, in agreed order; the sender's own come back to it too.
+    /// A complete message, in agreed order. A node also receives its own messages.
     Deliver {
-        /// Who sent it.
         from: Node,
-        /// What was sent, whole.
         bytes: Vec<u8>,
     },
-    /// The membership changed.
     Configuration(Configuration),
 }
 
 /// A membership change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Configuration {
-    /// Transitional: who goes together from the old ring; regular: the new ring.
     pub kind: ConfigurationKind,
-    /// The new ring (the old one's id in a transitional configuration).
+    /// The ID of the new ring, or that of the old ring in a transitional configuration.
     pub ring: RingId,
-    /// Its members.
     pub members: BTreeSet<Node>,
-    /// Who is not in it any more.
+    /// The nodes that are no longer members.
     pub left: BTreeSet<Node>,
-    /// Who is new in it.
+    /// The nodes that have become members.
     pub joined: BTreeSet<Node>,
 }
 
 /// The two kinds of configuration of extended virtual synchrony.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigurationKind {
-    /// The members of the old ring that go on together.
+    /// The members of the old ring that move to the new ring together.
     Transitional,
     /// The new ring.
     Regular,

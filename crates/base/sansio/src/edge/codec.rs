@@ -1,6 +1,7 @@
-//! The recorded form of [`Input`]: every field, little-endian, lists with their
-//! length before them. A daemon's `redact` may replace fields before it calls
-//! [`record`], and elide a payload after.
+//! The encoding of an [`Input`] in a flight recording.
+//!
+//! All fields are stored in order and little-endian, and a list starts with its length. A daemon's
+//! `redact` may replace fields before it calls [`record`], and may elide the payload afterwards.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
@@ -13,12 +14,12 @@ use super::{
 };
 use crate::{Elided, JobId, NoJob, Record, RecordError};
 
-/// No recorded field is longer; a longer one is a damaged file.
+/// The longest field. A greater length indicates a corrupt recording.
 const MAX_FIELD: usize = 64 << 20;
-/// No file that a core reads is longer.
+/// The longest file that a core reads.
 const MAX_FILE: usize = 1 << 30;
 
-/// Writes every field of `input` down; `outcome` encodes a job's result.
+/// Encodes all fields of `input`. `outcome` encodes the result of a job.
 pub fn record<R>(input: &Input<R>, outcome: impl FnOnce(&R) -> Vec<u8>) -> Record {
     let mut w = Writer::new();
     let kind = match input {
@@ -76,7 +77,7 @@ pub fn record<R>(input: &Input<R>, outcome: impl FnOnce(&R) -> Vec<u8>) -> Recor
             "paused"
         }
         Input::Counters(counters) => put_counters(&mut w, counters),
-        Input::Named { conn, process } => put_named(&mut w, *conn, process),
+        Input::Named { conn, process } => put_client_name(&mut w, *conn, process),
         Input::Machine(machine) => put_machine(&mut w, *machine),
         Input::Unit { id, answer } => put_unit(&mut w, *id, answer),
         Input::Process(event) => put_process(&mut w, event),
@@ -131,7 +132,7 @@ fn put_listen_failed(w: &mut Writer, id: ListenerId, why: &str) -> &'static str 
     "listen-failed"
 }
 
-fn put_named(w: &mut Writer, conn: Conn, process: &str) -> &'static str {
+fn put_client_name(w: &mut Writer, conn: Conn, process: &str) -> &'static str {
     w.u64(conn.0).text(process);
     "named"
 }
@@ -243,21 +244,22 @@ fn credentials(w: &mut Writer, peer: Credentials) {
 fn child_event(w: &mut Writer, event: &ChildEvent) {
     match event {
         ChildEvent::SpawnFailed { errno, found } => w.u8(0).i32(*errno).u8(u8::from(*found)),
-        ChildEvent::Exited { code, said } => put_said(w.u8(1).i32(*code), said),
-        ChildEvent::Signalled { signal, said } => put_said(w.u8(2).i32(*signal), said),
-        ChildEvent::TimedOut { said } => put_said(w.u8(3), said),
+        ChildEvent::Exited { code, said } => put_child_output(w.u8(1).i32(*code), said),
+        ChildEvent::Signalled { signal, said } => put_child_output(w.u8(2).i32(*signal), said),
+        ChildEvent::TimedOut { said } => put_child_output(w.u8(3), said),
         ChildEvent::NoSecret { why } => w.u8(4).blob(why.as_bytes()),
     };
 }
 
-fn put_said<'a>(w: &'a mut Writer, said: &Said) -> &'a mut Writer {
-    w.u32(said.pid).blob(&said.stdout).blob(&said.stderr)
+fn put_child_output<'a>(w: &'a mut Writer, output: &Said) -> &'a mut Writer {
+    w.u32(output.pid).blob(&output.stdout).blob(&output.stderr)
 }
 
-/// Makes an input of a core without jobs from its record again.
+/// Like [`restore`], for a core that has no jobs and cannot use an elided input.
 ///
 /// # Errors
-/// When something was left out of the record, or it is none.
+/// The payload was elided, or the record is malformed or of an unknown kind.
+#[deprecated = "later:restore_whole=restore_without_jobs"]
 pub fn restore_whole(
     kind: &str,
     body: &[u8],
@@ -269,8 +271,7 @@ pub fn restore_whole(
     restore(kind, body, |_| Err(RecordError::UnknownKind("outcome of a job".into())))
 }
 
-/// Makes the input of kind `kind` from its recorded bytes again; `outcome`
-/// decodes a job's result.
+/// Decodes what [`record`] has encoded. `outcome` decodes the result of a job.
 pub fn restore<R>(
     kind: &str,
     body: &[u8],
@@ -306,7 +307,7 @@ pub fn restore<R>(
         "files-done" => {
             let id = FilesId(r.u64("a file request ID")?);
             let count = r.u32("a number of answers")?;
-            let found = (0..count).map(|_| read_found(&mut r)).collect::<Result<_, _>>()?;
+            let found = (0..count).map(|_| read_step_result(&mut r)).collect::<Result<_, _>>()?;
             Input::FilesDone { id, outcome: Ok(found) }
         }
         "files-failed" => {
@@ -436,20 +437,20 @@ fn read_address(r: &mut Reader<'_>) -> Result<SocketAddr, Malformed> {
     Ok(SocketAddr::new(ip, r.u16("a port")?))
 }
 
-fn read_found(r: &mut Reader<'_>) -> Result<FileFound, Malformed> {
+fn read_step_result(r: &mut Reader<'_>) -> Result<FileFound, Malformed> {
     Ok(match r.u8("a file result type")? {
         0 => FileFound::Content(None),
         1 => FileFound::Content(Some(r.blob(MAX_FILE, "a file's content")?.to_vec())),
         2 => {
             let count = r.u32("a number of files")?;
-            let files = (0..count).map(|_| read_listing(r)).collect::<Result<_, _>>()?;
+            let files = (0..count).map(|_| read_file_entry(r)).collect::<Result<_, _>>()?;
             FileFound::Listed(files)
         }
         _ => return Err(r.refuse("no content, content or a listing")),
     })
 }
 
-fn read_listing(r: &mut Reader<'_>) -> Result<Listing, Malformed> {
+fn read_file_entry(r: &mut Reader<'_>) -> Result<Listing, Malformed> {
     Ok(Listing {
         name: r.text(MAX_FIELD, "a file's name")?.to_string(),
         len: r.u64("a length")?,
@@ -492,15 +493,15 @@ fn read_child_event(r: &mut Reader<'_>) -> Result<ChildEvent, Malformed> {
             errno: r.i32("an error number")?,
             found: r.u8("a flag")? != 0,
         },
-        1 => ChildEvent::Exited { code: r.i32("an exit status")?, said: read_said(r)? },
-        2 => ChildEvent::Signalled { signal: r.i32("a signal")?, said: read_said(r)? },
-        3 => ChildEvent::TimedOut { said: read_said(r)? },
+        1 => ChildEvent::Exited { code: r.i32("an exit status")?, said: read_child_output(r)? },
+        2 => ChildEvent::Signalled { signal: r.i32("a signal")?, said: read_child_output(r)? },
+        3 => ChildEvent::TimedOut { said: read_child_output(r)? },
         4 => ChildEvent::NoSecret { why: read_text(r)? },
         _ => return Err(r.refuse("a child's event from 0 to 4")),
     })
 }
 
-fn read_said(r: &mut Reader<'_>) -> Result<Said, Malformed> {
+fn read_child_output(r: &mut Reader<'_>) -> Result<Said, Malformed> {
     Ok(Said {
         pid: r.u32("a process")?,
         stdout: r.blob(MAX_FIELD, "an output")?.to_vec(),

@@ -1,24 +1,28 @@
-//! Files that a core keeps itself: small programs of steps in the daemon's
-//! state directory.
+//! File operations in a daemon's state directory.
 //!
-//! `Persist` replaces one file and is enough for most daemons. A core whose
-//! files depend on each other says in which order what becomes durable: it asks
-//! for a program of [`FileStep`]s, which is carried out in order, stops at the
-//! first step that fails, and is answered once. Programs of one [`Lane`] are
-//! carried out in the order asked; lanes do not wait for each other.
+//! `Output::Persist` replaces one file, which is enough for most daemons. A core whose files depend
+//! on each other must control the order in which changes become durable, so it sends
+//! `Output::Files` with a list of [`FileStep`]s. The driver executes the steps in order, stops at
+//! the first failure, and answers once. The requests of one [`Lane`] are executed in order, and
+//! lanes do not wait for each other.
 //!
-//! What power loss does: the content of [`FileStep::Create`] and
-//! [`FileStep::Append`] is safe when the step is done, for it is synced; which
-//! name leads to which file is safe behind the next [`FileStep::SyncFolder`],
-//! and of the names changed since the last one *any* may be as before.
+//! A core must allow for a power loss between any two steps:
+//! - The content written by [`FileStep::Create`] or [`FileStep::Append`] is durable when the step
+//!   completes.
+//! - Directory entries are durable only after the next [`FileStep::SyncDirectory`]. *Any* subset of
+//!   the entries that changed since the previous one may be reverted.
 
 use crate::Elided;
 
-/// A program of steps, by a number that its core does not use again.
+/// The ID of a `Persist` request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct PersistId(pub u64);
+
+/// The ID of a `Files` request. The core does not reuse it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FilesId(pub u64);
 
-/// A queue of programs: one of [`Lane::COUNT`], or [`Lane::RUNTIME`].
+/// A queue of `Files` requests: a number below [`Lane::COUNT`], or [`Lane::RUNTIME`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Lane(pub u8);
 
@@ -29,130 +33,97 @@ impl Lane {
     pub const RUNTIME: Self = Self(u8::MAX);
 }
 
-/// Whether content is what it was: its length and a hash, against accidents
-/// and editors, not against forgers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The length and hash of a file's content. It detects corruption and manual edits, but not
+/// forgery.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[deprecated = "later:Print=Fingerprint"]
 pub struct Print {
-    /// Its length in bytes.
     pub len: u64,
-    /// Its 64-bit FNV-1a hash.
+    /// 64-bit FNV-1a.
     pub hash: u64,
 }
 
 impl Print {
-    /// Of these bytes.
     pub fn of(bytes: &[u8]) -> Self {
         let Elided { len, hash } = Elided::of(bytes);
         Self { len, hash }
     }
 }
 
-/// One step. Names are plain file names in the state directory.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// One file operation. All names are plain file names in the lane's directory.
+#[derive(Clone, PartialEq, Eq)]
 pub enum FileStep {
-    /// Which files there are; answered by [`FileFound::Listed`].
-    List {
-        /// Those whose names begin so.
-        prefix: String,
-    },
-    /// What a file holds; answered by [`FileFound::Content`].
-    Read {
-        /// Its name.
-        name: String,
-        /// Its greatest length in bytes; a longer one fails with `EFBIG`.
-        max: u64,
-    },
-    /// Fails with [`FileError::Changed`] when the file is there and is none of
-    /// these.
+    /// List the files whose names start with `prefix`. Yields [`FileStepResult::Listed`].
+    List { prefix: String },
+    /// Read a file. Yields [`FileStepResult::Content`], or fails with `EFBIG` if the file is longer
+    /// than `max` bytes.
+    Read { name: String, max: u64 },
+    /// Fail with [`FileError::Changed`] if the file exists and matches none of the fingerprints.
     Expect {
-        /// Its name.
         name: String,
-        /// What it may be.
+        #[deprecated = "later:is=any_of"]
         is: Vec<Print>,
     },
-    /// A new file with this content, synced; what bore the name is removed first.
-    Create {
-        /// Its name.
-        name: String,
-        /// Its mode, whatever the process's mask.
-        mode: u32,
-        /// Its content.
-        bytes: Vec<u8>,
-    },
-    /// Writes at the end of a file that is there, and syncs it. The file is as
-    /// long as the step says or is cut to that: a step that failed half way
-    /// leaves nothing before the next one.
+    /// Remove any file of this name, then create and sync a new one. The umask does not apply to
+    /// `mode`.
+    Create { name: String, mode: u32, bytes: Vec<u8> },
+    /// Append to an existing file and sync it.
     Append {
-        /// Its name.
         name: String,
-        /// How long it is before.
+        /// The expected length of the file. A longer file is truncated first, which discards the
+        /// remains of an append that failed halfway. A shorter one is [`FileError::Changed`].
         at: u64,
-        /// What comes behind that.
         bytes: Vec<u8>,
     },
-    /// A second name for a file; fails where that is in use.
-    Link {
-        /// The name it has.
-        from: String,
-        /// The name it gets too.
-        to: String,
-    },
-    /// Another name for a file, in the place of what bore that.
-    Rename {
-        /// The name it had.
-        from: String,
-        /// The name it gets.
-        to: String,
-    },
-    /// Takes a name away; it need not be there.
-    Remove {
-        /// The name.
-        name: String,
-    },
-    /// Makes all changes of names safe.
+    /// Create a hard link. Fails if `to` exists.
+    Link { from: String, to: String },
+    /// Rename a file, replacing `to` if it exists.
+    Rename { from: String, to: String },
+    /// Remove a file. It is no error if the file does not exist.
+    Remove { name: String },
+    /// Make all changes of directory entries durable.
+    #[deprecated = "later:SyncFolder=SyncDirectory"]
     SyncFolder,
 }
 
-/// What a step found out; steps that only change something find nothing.
+/// The data that a `List` or `Read` step returns. Other steps return nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:FileFound=FileStepResult"]
 pub enum FileFound {
-    /// The files, by name.
+    /// The matching files, sorted by name.
     Listed(Vec<Listing>),
-    /// The content; none where there is no such file.
+    /// `None` if the file does not exist.
     Content(Option<Vec<u8>>),
 }
 
-/// A file as a listing shows it.
+/// One file in a directory listing.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Listing=FileEntry"]
 pub struct Listing {
-    /// Its name.
     pub name: String,
-    /// Its length in bytes.
     pub len: u64,
-    /// When its content, name or owner last changed, in nanoseconds since 1970.
+    /// When the file's content, name or owner last changed, in nanoseconds since 1970.
     pub ctime_ns: i64,
-    /// Whether it is a regular file that the daemon's user or group owns, and
-    /// that they can read and write.
+    /// Whether it is a regular file that the daemon's user or group owns and can read and write.
     pub usable: bool,
 }
 
-/// Why a program ended early. What its steps before that did stays done.
+/// The failure that ended a `Files` request. Earlier steps are not undone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FilesFailed {
-    /// The step that failed, from 0.
+    /// The index of the step that failed.
     pub step: u32,
-    /// Why.
     pub error: FileError,
 }
 
 /// Why a step failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileError {
-    /// The system's error number.
+    /// A system call failed with this errno.
     System(i32),
-    /// The file is not what was expected.
+    /// The file does not have the content or length that the step expects.
     Changed,
 }
 
-/// The answer to a program: what its steps found, in their order.
+/// The answer to a `Files` request: the results of its `List` and `Read` steps, in order.
 pub type FilesOutcome = Result<Vec<FileFound>, FilesFailed>;

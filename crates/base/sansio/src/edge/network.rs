@@ -1,29 +1,33 @@
-//! Changes to a daemon's datagram sockets and their keys while it runs.
+//! A daemon's datagram sockets, and changes to them and their keys at run time.
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::Link;
+/// One of the daemon's datagram sockets, numbered in the order of its configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Link(pub u8);
 
-/// What [`super::Output::Network`] asks for. The driver logs failures.
+/// The command in [`super::Output::Network`]. It has no answer; the driver logs failures.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:NetworkOrder=NetworkCommand"]
 pub enum NetworkOrder {
-    /// Give a link a UDP socket with this address. The driver retries until it has one.
+    /// Give a link a UDP socket with this address. The driver retries until the bind succeeds.
     Bind(Link, SocketAddr),
     /// Close a link's socket.
     Unbind(Link),
-    /// Create a tap device, which is down. Its Ethernet frames are the datagrams of this link.
+    /// Create a tap device, initially down. Its Ethernet frames are the datagrams of this link.
     CreateTap(Link, Tap),
     /// Bring the tap device up.
     RaiseTap,
     /// Delete the tap device.
     RemoveTap,
-    /// Take the next step in a change of the key.
+    /// Take the next step of a key change.
     Key(KeyStep),
-    /// Start or stop reporting [`super::Input::Refused`] for all links, including later ones.
+    /// Start or stop reporting [`super::Input::PortUnreachable`] for all links, including later
+    /// ones.
     WatchRefusals(bool),
 }
 
-/// The steps of a change of the key, in their order. The core never sees a key.
+/// The steps of a key change, in order. The core never sees a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyStep {
     /// Also accept datagrams under the key that the last `ReadConfig` has read.
@@ -37,12 +41,8 @@ pub enum KeyStep {
 /// A virtual Ethernet interface.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tap {
-    /// The interface's name.
     pub name: String,
-    /// Its MAC address.
     pub mac: [u8; 6],
-    /// Its IP address.
     pub address: IpAddr,
-    /// The length of its network's prefix.
     pub prefix_len: u8,
 }

@@ -1,120 +1,83 @@
-//! Daemons that a daemon looks after: starts, finds running, signals, and sees end.
+//! Supervised daemons, such as the subdaemons of pacemakerd.
 //!
-//! Other than the children of [`super::Output::Spawn`], which work for who started them,
-//! these outlive him: his next life finds them by their program and goes on
-//! looking after them. The driver holds each by a handle of the kernel, so that
-//! a signal never reaches whoever got its number later.
+//! Unlike the children of [`super::Output::Spawn`], these processes outlive the daemon that started
+//! them. Its next run finds them by their program and adopts them. The driver holds a pidfd for
+//! each, so a signal cannot reach another process that has reused the pid.
 
-/// Which process, or question about processes; never used again in one life of
-/// the daemon.
+/// The ID of a supervised process or of a `Find` query. The core chooses it and does not reuse it;
+/// it is not the pid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProcessId(pub u64);
 
-/// What to do with a process.
+/// A command about a supervised process.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:ProcessOrder=ProcessCommand"]
 pub enum ProcessOrder {
-    /// Start a program in a session of its own, without input and output;
-    /// answered by `Running` or `NotStarted`.
-    Start {
-        /// The number by which it will be spoken of.
-        process: ProcessId,
-        /// What to start.
-        launch: Launch,
-    },
-    /// Look after a process that somebody else has started; answered by
-    /// `Running` or `Gone`.
-    Adopt {
-        /// The number by which it will be spoken of.
-        process: ProcessId,
-        /// Its number in the system.
-        pid: u32,
-    },
-    /// Send it a signal; nothing happens to one that has ended.
-    Signal {
-        /// The process.
-        process: ProcessId,
-        /// The signal's number.
-        signal: i32,
-    },
-    /// Find the processes that run a program; answered by `Found`.
-    Find {
-        /// The number of the question.
-        process: ProcessId,
-        /// Absolute path of the program.
-        program: String,
-    },
+    /// Start a program in a new session, with its standard streams on `/dev/null`. Answered by
+    /// `Running` or `NotStarted`.
+    Start { process: ProcessId, launch: Launch },
+    /// Supervise a process that is already running. Answered by `Running` or `Gone`.
+    Adopt { process: ProcessId, pid: u32 },
+    /// Send a signal. This has no effect if the process has exited.
+    Signal { process: ProcessId, signal: i32 },
+    /// Find the processes that run the program with this absolute path. Answered by `Found`.
+    Find { process: ProcessId, program: String },
 }
 
-/// A program to start.
+/// A daemon to start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Launch {
-    /// Its absolute path.
+    /// The absolute path of the program.
     pub program: String,
-    /// The whole environment.
+    /// The complete environment. Nothing is inherited.
     pub env: Vec<(String, String)>,
-    /// Whose process it becomes; none: it stays ours.
+    /// The account to run as. `None` keeps that of the supervisor.
     pub account: Option<Account>,
 }
 
-/// A user with all his groups.
+/// A user with its primary and supplementary groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Account {
-    /// The user.
     pub uid: u32,
-    /// His group as this process.
     pub gid: u32,
-    /// Further groups.
+    /// The supplementary groups.
     pub groups: Vec<u32>,
 }
 
-/// What has happened to a process.
+/// An event of a supervised process, or the answer to a [`ProcessCommand`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProcessEvent {
-    /// It runs.
+    /// The process has been started or adopted.
     Running {
-        /// The process.
         process: ProcessId,
-        /// Its number in the system.
         pid: u32,
     },
-    /// It could not be started.
     NotStarted {
-        /// The process.
         process: ProcessId,
-        /// The system's error number.
         errno: i32,
     },
-    /// It ended by itself.
     Exited {
-        /// The process.
         process: ProcessId,
-        /// Its exit status.
         code: i32,
     },
-    /// A signal ended it.
+    /// A signal terminated the process.
     Signalled {
-        /// The process.
         process: ProcessId,
-        /// The signal.
         signal: i32,
-        /// Whether it left its memory behind.
+        /// Whether it dumped core.
         dumped: bool,
     },
-    /// One that was adopted has ended, or was not there, and the system tells its
-    /// status to its parent alone.
+    /// An adopted process did not exist, or it has exited and the kernel reports the exit status
+    /// only to its parent.
     Gone {
-        /// The process.
         process: ProcessId,
     },
-    /// Which processes run the program, in order of their numbers; not those
-    /// whose parent does so as well.
+    /// The pids that run the program, in ascending order. A process is omitted if its parent runs
+    /// the same program.
     Found {
-        /// The question.
         process: ProcessId,
-        /// Their numbers in the system.
         pids: Vec<u32>,
     },
-    /// Somebody asks for the machine's end (SIGQUIT, in a daemon whose driver is
-    /// to tell).
+    /// A request to panic the node. The driver of a supervising daemon reports SIGQUIT this way.
     Panic,
 }

@@ -5,7 +5,7 @@
 //! `Closed`, `Close`, `Blocked` and `Writable`. The driver does the TLS handshake and adds and
 //! checks the header of each message, so that a core sees neither keys nor partial messages.
 
-use super::{Channel, Frame};
+use super::ipc::{Channel, Frame};
 
 /// How a stream is protected. Keys and priority strings stay in the driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -14,7 +14,7 @@ pub enum Security {
     Clear,
     /// TLS that authenticates both ends, by certificates if configured or the cluster's key.
     Psk,
-    /// TLS for remote CIB access. Without certificates or users' keys, it authenticates no end.
+    /// TLS for remote CIB access. Without certificates or user keys, neither end is authenticated.
     Anonymous,
 }
 

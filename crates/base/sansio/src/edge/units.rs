@@ -1,80 +1,74 @@
-//! Units of the machine's service manager: what a core asks of it and is told.
+//! Calls to the service manager (systemd) about its units.
 //!
-//! The driver carries out one question or one order and answers once, within
-//! the time that the core grants. It waits for nothing that the service manager
-//! does after it has accepted an order: how long to look on is the core's
-//! decision.
+//! The driver makes one call and answers once, within the call's timeout. It does not wait for the
+//! job that a start or stop enqueues. The core polls the unit's state, and decides for how long.
 
-/// Which question or order; never used again in one life of the daemon.
+/// The ID of a [`UnitCall`]. It is not reused while the daemon runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UnitId(pub u64);
 
-/// A question or an order about a unit.
+/// A query or a command for one unit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnitCall {
-    /// The unit's whole name: `nginx.service`.
+    /// The full name, such as `nginx.service`.
     pub unit: String,
-    /// What is wanted.
     pub verb: UnitVerb,
-    /// How long the answer may take, in milliseconds.
     pub timeout_ms: u64,
 }
 
-/// What is wanted of a unit.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub enum UnitVerb {
-    /// How is it?
+    /// Query the unit's state.
+    #[deprecated = "later:Look=Status"]
     Look,
-    /// Start it, with these settings in place of earlier ones of ours.
     Start {
-        /// The content of our drop-in, which the driver puts into its place and
-        /// has read before it gives the order.
+        /// The content of the cluster's drop-in file for the unit. The driver replaces any earlier
+        /// one, and has the service manager load it before the start.
         drop_in: String,
     },
-    /// Stop it; our drop-in goes.
+    /// Stop the unit and remove the cluster's drop-in file.
     Stop,
-    /// Stop it if it runs, and start it.
+    /// Stop the unit if it is running, and start it.
     Restart,
 }
 
-/// The answer.
+/// The result of a [`UnitCall`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum UnitAnswer {
-    /// How the unit is.
     State(UnitState),
-    /// The order was accepted; what comes of it is to be looked at.
+    /// The service manager has enqueued the command. The core must query the state for the result.
     Accepted,
-    /// Nothing was done.
+    /// The call failed.
     Refused(UnitRefusal),
 }
 
-/// How a unit is, in the service manager's own words.
+/// A unit's properties, as the service manager reports them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnitState {
-    /// `loaded`, `not-found`, `masked` ...
+    /// `LoadState`, such as `loaded`, `not-found` or `masked`.
     pub load: String,
-    /// `active`, `inactive`, `activating` ...
+    /// `ActiveState`, such as `active`, `inactive` or `activating`.
     pub active: String,
-    /// How a service says that it is up (`simple`, `notify` ...); empty for
-    /// other units.
+    /// A service's `Type`, such as `simple` or `notify`. It is empty for other units.
     pub kind: String,
-    /// Whether an order to it waits or is carried out.
+    /// Whether a job for the unit is queued or running.
     pub has_job: bool,
-    /// What it is, for people.
     pub description: String,
 }
 
-/// Why nothing was done.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Why a [`UnitCall`] failed. The strings are error messages for the log.
+#[derive(Clone, PartialEq, Eq)]
+#[deprecated = "later:UnitRefusal=UnitError"]
 pub enum UnitRefusal {
-    /// The service manager cannot be reached, now; why, for the log.
+    /// The service manager cannot be reached at the moment.
     Unreachable(String),
-    /// It did not answer in time.
+    /// The service manager did not answer in time.
+    #[deprecated = "later:NoAnswer=Timeout"]
     NoAnswer,
-    /// What was given is no name of a unit.
+    /// The name is not a valid unit name.
+    #[deprecated = "later:NoName=InvalidName"]
     NoName(String),
-    /// It knows no such unit.
     NoSuchUnit(String),
-    /// It does not want to; its words.
+    /// Any other error that the service manager returned.
     Other(String),
 }

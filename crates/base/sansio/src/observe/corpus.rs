@@ -1,4 +1,4 @@
-//! The fuzz corpus of observations, with every byte cut, left out and changed.
+//! Parses the fuzz corpus of observations, with truncations, deletions and bit flips at every byte.
 
 use crate::observe::Observation;
 
@@ -16,32 +16,32 @@ const CORPUS: &[(&str, &str)] = &[
     ("view", include_str!("../../../../../tests/fuzz/corpus/observation/view")),
 ];
 
-/// What can be read is written and read again; `true` if it can.
-fn read(line: &str) -> bool {
-    let Ok(seen) = line.parse::<Observation>() else { return false };
-    assert_eq!(seen.to_string().parse(), Ok(seen));
+/// Returns whether `line` parses. If it does, asserts that it survives a round trip.
+fn parses(line: &str) -> bool {
+    let Ok(observation) = line.parse::<Observation>() else { return false };
+    assert_eq!(observation.to_string().parse(), Ok(observation));
     true
 }
 
 #[test]
 fn lines_are_read_whole_or_not_at_all() {
-    let mut whole = Vec::new();
+    let mut valid = Vec::new();
     for (name, text) in CORPUS {
         let bytes = text.as_bytes();
         for at in 0..bytes.len() {
             let mut cut = bytes[..at].to_vec();
-            read(&String::from_utf8_lossy(&cut));
+            parses(&String::from_utf8_lossy(&cut));
             cut.extend_from_slice(&bytes[at + 1..]);
-            read(&String::from_utf8_lossy(&cut));
+            parses(&String::from_utf8_lossy(&cut));
             for bit in 0..8 {
                 let mut flipped = bytes.to_vec();
                 flipped[at] ^= 1 << bit;
-                read(&String::from_utf8_lossy(&flipped));
+                parses(&String::from_utf8_lossy(&flipped));
             }
         }
-        whole.extend(read(text).then_some(*name));
+        valid.extend(parses(text).then_some(*name));
     }
-    whole.sort_unstable();
+    valid.sort_unstable();
     let good = ["deliver", "empty-text", "mark", "power", "quorum", "ring-up", "start", "state"];
-    assert_eq!(whole, [&good[..], &["view"]].concat());
+    assert_eq!(valid, [&good[..], &["view"]].concat());
 }

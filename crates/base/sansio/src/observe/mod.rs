@@ -1,14 +1,12 @@
-//! The observation schema.
+//! Observations: the facts about a cluster that test checkers read.
 //!
-//! Checkers see a cluster only through these events: in the simulator they come
-//! from the processes directly, on real nodes from the probe of each node, the
-//! journals of the agents and the journal of the power switch. One line of text
-//! per observation (`Display` and `FromStr`) so that a trace can be read, cut
-//! and given to a checker again.
+//! Checkers see a cluster only through these events. In the simulator they come directly from the
+//! cores. On real nodes they come from each node's probe, the agents' journals and the journal of
+//! the power switch. Each observation has a one-line text form (`Display` and `FromStr`), so a
+//! trace can be read, edited and checked again.
 //!
-//! `at` is nanoseconds on one clock for all nodes: virtual time, or the host's
-//! CLOCK_REALTIME, which nodes on one machine share. An oracle may compare the
-//! times of two nodes; nothing under test ever does.
+//! All nodes of a run share one clock: virtual time, or the `CLOCK_REALTIME` of the machine that
+//! hosts them. A checker may compare the times of two nodes, but the code under test never does.
 
 #[cfg(test)]
 mod corpus;
@@ -19,139 +17,116 @@ use std::collections::BTreeSet;
 pub use crate::cluster::{Node, RingId};
 pub use text::ParseError;
 
-/// One thing that happened, where and when.
+/// An event with its time and node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Observation {
     /// Nanoseconds on the clock that all nodes of the run share.
     pub at: u64,
-    /// Where: a node, or node 0 for the power switch and the runner itself.
+    /// The node where it happened, or node 0 for the power switch and the test runner.
     pub node: Node,
-    /// What.
     pub event: Event,
 }
 
-/// What can be observed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The membership service came up, with nothing remembered but its disk.
+    /// The membership service started. It has no state other than its files.
     RingUp,
     /// The node installed a membership.
     View {
-        /// Its identity.
         ring: RingId,
-        /// Its members, this node among them.
+        /// The members, including this node.
         members: BTreeSet<Node>,
     },
-    /// The node says whether its partition is quorate.
-    Quorum {
-        /// The membership it speaks of.
-        ring: RingId,
-        /// Its verdict.
-        quorate: bool,
-    },
+    /// The node reports whether the membership `ring` is quorate.
+    Quorum { ring: RingId, quorate: bool },
     /// An ordered message was delivered to the observer on this node.
     Deliver {
         /// The membership in which it was delivered.
         ring: RingId,
-        /// The group it was sent to.
+        /// The process group that it was sent to.
         group: String,
-        /// Its sender.
         sender: Node,
-        /// The sender's own number of the message, from 1, unique per `epoch`.
+        /// The sender's sequence number, which starts at 1 in each `epoch`.
         number: u64,
-        /// Which life of the sender sent it (start time, pid: any unique number).
+        /// Identifies the sender's incarnation. It can be any unique number, such as a start time
+        /// or pid.
         epoch: u64,
     },
-    /// The observer of deliveries on this node was told of a membership, in order
-    /// with what it is delivered: all before belongs to the membership before.
+    /// The observer on this node was notified of a membership. This is ordered with its `Deliver`
+    /// events: all earlier ones belong to the previous membership.
     Watch {
-        /// The membership.
         ring: RingId,
-        /// Whether it has only now begun to observe: what was delivered before,
-        /// here and in earlier memberships, it may have missed.
+        /// Whether the observer has just started. It may then have missed deliveries in this and
+        /// earlier memberships.
         first: bool,
     },
-    /// A resource agent was called to start or promote, or returned from it.
+    /// A resource agent's start or promote action began or returned.
     Start {
-        /// The resource, with its instance where it is a clone.
+        /// The resource's ID, including the instance number of a clone.
         rsc: String,
-        /// How far the call has come.
         step: Step,
     },
-    /// A resource agent was called to stop, or returned from it.
-    Stop {
-        /// The resource.
-        rsc: String,
-        /// How far the call has come.
-        step: Step,
-    },
-    /// The node lost or got its power; the truth, seen by who switched it.
+    /// A resource agent's stop action began or returned.
+    Stop { rsc: String, step: Step },
+    /// A node's power was switched. The switch itself reports this, so it is the ground truth.
     Power {
-        /// The node that was switched (`node` of the observation is 0).
+        /// The node that was switched. The observation's `node` is 0.
         target: Node,
-        /// On or off.
         on: bool,
-        /// Why.
         cause: PowerCause,
     },
-    /// A fence agent answered a request: what the cluster was told, true or not.
+    /// A fence agent returned. This is what the cluster believes, and it may be false.
     Fenced {
         /// The node that was to be fenced.
         target: Node,
         /// Whether the agent reported success.
         ok: bool,
     },
-    /// The node's copy of the cluster state.
+    /// The version and digest of the node's copy of the cluster state.
     State {
-        /// `admin_epoch.epoch.num_updates`, or the count of changes.
+        /// `admin_epoch.epoch.num_updates`, or a count of changes.
         version: (u64, u64, u64),
         /// Digest of the content, in hexadecimal.
         digest: String,
     },
-    /// A client on the node asked for a change of the configuration that says
-    /// `key` is `number`, or was answered.
+    /// A client on the node requested that the configuration set `key` to `number`, or that request
+    /// completed.
     Write {
-        /// Which client; each writes a key of its own.
+        /// Identifies the client, because each client writes its own key.
         key: String,
-        /// Grows with each of its requests.
+        /// Increases with each of the client's requests.
         number: u64,
-        /// Asked; acknowledged; or refused, or ended without an answer.
+        /// `Begin` for the request and `Ok` for an acknowledgement. `Failed` means that it was
+        /// rejected or never answered.
         step: Step,
     },
-    /// What the node's copy of the configuration says of a key.
-    Holds {
-        /// The client's key.
-        key: String,
-        /// The number that it has there.
-        number: u64,
-    },
-    /// The node's cluster software ended on purpose, all its resources stopped.
+    /// The node's copy of the configuration has the value `number` for a client's `key`.
+    Holds { key: String, number: u64 },
+    /// The node's cluster software shut down cleanly, after stopping all its resources.
     Left,
-    /// The runner injected or ended a fault, or a scenario reached a point.
-    Mark {
-        /// Free text for the reader of the timeline.
-        text: String,
-    },
+    /// The test runner injected or ended a fault, or a scenario reached a step. The text is for
+    /// people who read the timeline.
+    Mark { text: String },
 }
 
-/// How far an agent's call has come.
+/// The progress of an agent's action or a client's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Called; from now on the resource may be active (or not yet stopped).
+    /// The action was called. From here on, the resource must be assumed to be active.
     Begin,
-    /// Returned success.
+    /// The action succeeded.
     Ok,
-    /// Returned failure or timed out: the resource may still be active.
+    /// The action failed or timed out, so the resource may still be active.
     Failed,
 }
 
-/// Why a node lost or got its power.
+/// Why a node's power was switched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PowerCause {
-    /// A fence agent asked for it.
+    /// A fence agent requested it.
     Fence,
-    /// The scenario did it, as a failure would.
+    /// The scenario simulated a failure.
     Fault,
-    /// The scenario did it, as an administrator would.
+    /// The scenario acted as an administrator.
     Operator,
 }

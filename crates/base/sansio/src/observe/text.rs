@@ -1,7 +1,8 @@
-//! The text form: `AT NODE EVENT field...`, one line, fields by position.
+//! The text form of an observation: one line of positional fields, `AT NODE EVENT field...`.
 //!
-//! `3500000000 n2 view 7.1 1,2,3`; a text field (group, mark, resource) stands
-//! last or has its white space and `%` percent-encoded.
+//! An example is `3500000000 n2 view 7.1 1,2,3`. In a text field, such as a group, mark or
+//! resource, `%`, white space and control characters are percent-encoded. A lone `%` is the empty
+//! text.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -9,22 +10,15 @@ use std::str::FromStr;
 
 use crate::observe::{Event, Node, Observation, PowerCause, RingId, Step};
 
-/// A line that is not an observation: what was wanted.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A line that is not a valid observation.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("observation without {wanted}: {line}")]
 pub struct ParseError {
-    /// The field that is missing or not understood.
+    /// Describes the field that is missing or invalid.
     pub wanted: &'static str,
     /// The line, shortened to 120 characters.
     pub line: String,
 }
-
-impl fmt::Display for ParseError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "observation without {}: {}", self.wanted, self.line)
-    }
-}
-
-impl std::error::Error for ParseError {}
 
 impl fmt::Display for Observation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -123,28 +117,28 @@ fn decode(text: &str) -> Option<String> {
     String::from_utf8(bytes).ok()
 }
 
-/// The fields of a line, each taken with the name it has in an error.
+/// A cursor over the fields of a line. Each method takes a description of its field for the error.
 struct Fields<'a> {
     line: &'a str,
     rest: std::str::SplitAsciiWhitespace<'a>,
 }
 
 impl<'a> Fields<'a> {
-    fn refuse(&self, wanted: &'static str) -> ParseError {
+    fn error(&self, wanted: &'static str) -> ParseError {
         ParseError { wanted, line: self.line.chars().take(120).collect() }
     }
 
     fn word(&mut self, wanted: &'static str) -> Result<&'a str, ParseError> {
-        self.rest.next().ok_or_else(|| self.refuse(wanted))
+        self.rest.next().ok_or_else(|| self.error(wanted))
     }
 
     fn number(&mut self, wanted: &'static str) -> Result<u64, ParseError> {
-        self.word(wanted)?.parse().map_err(|_| self.refuse(wanted))
+        self.word(wanted)?.parse().map_err(|_| self.error(wanted))
     }
 
     fn node(&mut self, wanted: &'static str) -> Result<Node, ParseError> {
         let digits = self.word(wanted)?.strip_prefix('n').and_then(|d| d.parse().ok());
-        digits.map(Node).ok_or_else(|| self.refuse(wanted))
+        digits.map(Node).ok_or_else(|| self.error(wanted))
     }
 
     fn ring(&mut self) -> Result<RingId, ParseError> {
@@ -153,7 +147,7 @@ impl<'a> Fields<'a> {
         let parsed = parts.and_then(|(rep, seq)| {
             Some(RingId { rep: Node(rep.parse().ok()?), seq: seq.parse().ok()? })
         });
-        parsed.ok_or_else(|| self.refuse(wanted))
+        parsed.ok_or_else(|| self.error(wanted))
     }
 
     fn choice<T: Copy>(
@@ -163,17 +157,17 @@ impl<'a> Fields<'a> {
     ) -> Result<T, ParseError> {
         let word = self.word(wanted)?;
         let found = known.iter().find(|(name, _)| *name == word);
-        found.map(|(_, value)| *value).ok_or_else(|| self.refuse(wanted))
+        found.map(|(_, value)| *value).ok_or_else(|| self.error(wanted))
     }
 
     fn text(&mut self, wanted: &'static str) -> Result<String, ParseError> {
-        decode(self.word(wanted)?).ok_or_else(|| self.refuse(wanted))
+        decode(self.word(wanted)?).ok_or_else(|| self.error(wanted))
     }
 
     fn members(&mut self) -> Result<BTreeSet<Node>, ParseError> {
         let wanted = "members (numbers with commas)";
         let list = self.word(wanted)?.split(',').map(|n| n.parse().map(Node));
-        list.collect::<Result<_, _>>().map_err(|_| self.refuse(wanted))
+        list.collect::<Result<_, _>>().map_err(|_| self.error(wanted))
     }
 }
 
@@ -196,7 +190,7 @@ impl FromStr for Observation {
         let event = event(&mut fields)?;
         match fields.rest.next() {
             None => Ok(Observation { at, node, event }),
-            Some(_) => Err(fields.refuse("an end after its last field")),
+            Some(_) => Err(fields.error("an end after its last field")),
         }
     }
 }
@@ -243,7 +237,7 @@ fn event(fields: &mut Fields<'_>) -> Result<Event, ParseError> {
         "holds" => Event::Holds { number: fields.number("a number")?, key: fields.text("a key")? },
         "left" => Event::Left,
         "mark" => Event::Mark { text: fields.text("a text")? },
-        _ => return Err(fields.refuse("a known event")),
+        _ => return Err(fields.error("a known event")),
     })
 }
 
@@ -253,7 +247,7 @@ fn version(fields: &mut Fields<'_>) -> Result<(u64, u64, u64), ParseError> {
     let parts: Option<Vec<u64>> = word.split('.').map(|p| p.parse().ok()).collect();
     match parts.as_deref() {
         Some([a, e, n]) => Ok((*a, *e, *n)),
-        _ => Err(fields.refuse(wanted)),
+        _ => Err(fields.error(wanted)),
     }
 }
 
@@ -283,8 +277,8 @@ mod tests {
             Event::Mark { text: String::new() },
         ];
         for event in events {
-            let seen = Observation { at: 5, node: Node(2), event };
-            assert_eq!(seen.to_string().parse(), Ok(seen));
+            let observation = Observation { at: 5, node: Node(2), event };
+            assert_eq!(observation.to_string().parse(), Ok(observation));
         }
     }
 

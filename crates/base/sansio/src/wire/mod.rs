@@ -1,31 +1,23 @@
-//! Checked cursors over bytes.
+//! Bounds-checked cursors for decoding and encoding bytes.
 //!
-//! Every byte that comes from a peer, a client, an agent or a file is read
-//! through [`Reader`]: no index arithmetic in decoders, no panic, and an error
-//! that says what was wanted and where. Integers are little-endian unless the
-//! method's name says otherwise; same-host protocols (libqb's) use the native
-//! order, which on every supported machine is little-endian as well.
+//! Decoders read all bytes from peers, clients, agents and files through [`Reader`]. They then need
+//! no index arithmetic and cannot panic, and an error states what was expected at which offset.
+//!
+//! Integers are little-endian. Local protocols such as libqb's use the native byte order, which is
+//! little-endian on every supported machine.
 
-use std::fmt;
-
-/// Why bytes could not be decoded: what was wanted, and at which offset.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A decoding error.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("malformed at byte {at}: expected {wanted}")]
 pub struct Malformed {
     /// Offset in bytes from the start of the input.
     pub at: usize,
-    /// What the decoder wanted there.
+    /// Describes what the decoder expected at that offset.
     pub wanted: &'static str,
 }
 
-impl fmt::Display for Malformed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "malformed at byte {}: expected {}", self.at, self.wanted)
-    }
-}
-
-impl std::error::Error for Malformed {}
-
-/// A cursor that only moves forward and never past the end.
+/// A cursor that only moves forward and never past the end. Each method takes a description of what
+/// it expects, for the error.
 #[derive(Clone, Debug)]
 pub struct Reader<'a> {
     bytes: &'a [u8],
@@ -46,7 +38,6 @@ macro_rules! read_int {
 }
 
 impl<'a> Reader<'a> {
-    /// Starts at the first byte of `bytes`.
     pub fn new(bytes: &'a [u8]) -> Self {
         Self { bytes, at: 0 }
     }
@@ -68,7 +59,6 @@ impl<'a> Reader<'a> {
         self.bytes.len() - self.at
     }
 
-    /// Takes `len` bytes.
     #[inline]
     pub fn take(&mut self, len: usize, wanted: &'static str) -> Result<&'a [u8], Malformed> {
         let end = self.at.checked_add(len).filter(|end| *end <= self.bytes.len());
@@ -78,7 +68,7 @@ impl<'a> Reader<'a> {
         Ok(taken)
     }
 
-    /// Takes a `u32` length and that many bytes; longer than `max` is malformed.
+    /// Reads a `u32` length and that many bytes. A length above `max` is an error.
     pub fn blob(&mut self, max: usize, wanted: &'static str) -> Result<&'a [u8], Malformed> {
         let at = self.at;
         let len = self.u32(wanted)? as usize;
@@ -94,7 +84,7 @@ impl<'a> Reader<'a> {
         std::str::from_utf8(self.blob(max, wanted)?).map_err(|_| Malformed { at, wanted })
     }
 
-    /// An error at the current place, for values that decode but are not allowed.
+    /// An error at the current offset, for a value that decodes but is invalid.
     pub fn refuse(&self, wanted: &'static str) -> Malformed {
         Malformed { at: self.at, wanted }
     }
@@ -123,7 +113,6 @@ macro_rules! write_int {
 }
 
 impl Writer {
-    /// An empty buffer.
     pub fn new() -> Self {
         Self::default()
     }
@@ -144,7 +133,7 @@ impl Writer {
     /// Appends a `u32` length and the bytes.
     ///
     /// # Panics
-    /// When `bytes` is 4 GiB or longer, which no caller's bound allows.
+    /// If `bytes` is 4 GiB or longer, which no caller's limit allows.
     pub fn blob(&mut self, bytes: &[u8]) -> &mut Self {
         self.u32(u32::try_from(bytes.len()).expect("blobs are bounded far below 4 GiB"));
         self.raw(bytes)
@@ -155,7 +144,7 @@ impl Writer {
         self.blob(text.as_bytes())
     }
 
-    /// The bytes written.
+    /// Takes the bytes written so far.
     pub fn finish(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.bytes)
     }

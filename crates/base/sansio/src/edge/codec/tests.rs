@@ -1,6 +1,6 @@
 use super::*;
 
-fn said() -> Said {
+fn child_output() -> Said {
     Said { pid: 4711, stdout: b"hi".to_vec(), stderr: b"oh".to_vec() }
 }
 
@@ -24,8 +24,8 @@ fn samples() -> Vec<Input<u64>> {
         Input::Writable(conn),
         Input::Child { child, event: ChildEvent::SpawnFailed { errno: 2, found: true } },
         Input::Child { child, event: ChildEvent::NoSecret { why: "no file".into() } },
-        Input::Child { child, event: ChildEvent::Exited { code: 7, said: said() } },
-        Input::Child { child, event: ChildEvent::Signalled { signal: 9, said: said() } },
+        Input::Child { child, event: ChildEvent::Exited { code: 7, said: child_output() } },
+        Input::Child { child, event: ChildEvent::Signalled { signal: 9, said: child_output() } },
         Input::Child { child, event: ChildEvent::TimedOut { said: Said::default() } },
         Input::Persisted(PersistId(5)),
         Input::PersistFailed { id: PersistId(5), errno: 28 },
@@ -66,7 +66,7 @@ fn samples() -> Vec<Input<u64>> {
     ]
 }
 
-fn of_units() -> Vec<Input<u64>> {
+fn unit_and_process_samples() -> Vec<Input<u64>> {
     vec![
         Input::Unit {
             id: UnitId(9),
@@ -94,7 +94,7 @@ fn of_units() -> Vec<Input<u64>> {
     ]
 }
 
-fn of_streams() -> Vec<Input<u64>> {
+fn stream_samples() -> Vec<Input<u64>> {
     let (conn, id) = (Conn(3), ListenerId(2));
     vec![
         Input::Dialed { conn },
@@ -118,7 +118,7 @@ fn outcome(bytes: &[u8]) -> Result<u64, RecordError> {
 
 #[test]
 fn every_input_comes_back() {
-    for input in samples().into_iter().chain(of_units()).chain(of_streams()) {
+    for input in samples().into_iter().chain(unit_and_process_samples()).chain(stream_samples()) {
         let record = record(&input, |n| n.to_le_bytes().to_vec());
         assert_eq!(restore(record.kind, &record.body, outcome), Ok(input));
     }
@@ -126,7 +126,7 @@ fn every_input_comes_back() {
 
 #[test]
 fn damaged_records_are_refused_without_panic() {
-    for input in samples().into_iter().chain(of_units()).chain(of_streams()) {
+    for input in samples().into_iter().chain(unit_and_process_samples()).chain(stream_samples()) {
         let record = record(&input, |n| n.to_le_bytes().to_vec());
         for cut in 0..record.body.len() {
             assert!(restore(record.kind, &record.body[..cut], outcome).is_err());
