@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use host::replay::{Report, Step, describe, replay, show_time};
+use recorder::replay::{Report, Step, describe, replay, show_time};
 use sansio::edge::{Daemon, Output};
 use sansio::{Job, Now};
 

@@ -3,8 +3,8 @@
 use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
 
-use host::recorder::format::{Header, Kind, Time};
-use host::replay::{Segment, describe, read, segments, show_time};
+use recorder::format::{Header, Kind, Time};
+use recorder::replay::{Segment, describe, read, segments, show_time};
 
 use crate::Verdict;
 

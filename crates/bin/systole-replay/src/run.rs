@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use host::replay::{read, segments};
+use recorder::replay::{read, segments};
 
 use crate::Verdict;
 use crate::cores::CORES;

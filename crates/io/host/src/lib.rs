@@ -12,7 +12,6 @@
 //!                                                    └─▶ log threads, recorder thread
 //! ```
 
-mod build_id;
 mod child;
 mod clock;
 mod drive;
@@ -30,26 +29,20 @@ mod notify;
 mod observer;
 mod persist;
 mod pidfile;
-mod pipes;
 pub mod privileges;
 mod process;
 pub mod procfs;
 mod protection;
 pub mod realtime;
-pub mod recorder;
-pub mod replay;
 pub mod secret;
-mod starters;
 mod streams;
 mod sys;
 mod tap;
-pub mod tape;
 #[cfg(test)]
 mod testing;
 mod threads;
 mod trim;
 mod units;
-mod variables;
 mod wakeups;
 
 use std::net::UdpSocket;

@@ -47,7 +47,7 @@ fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) {
         "padding" => setup.snapshot_padding = number(),
         "state" => config.state_folder = Some(value.into()),
         "pidfile" => config.pid_file = Some(value.into()),
-        "record" => config.recorder = Some(host::recorder::Config::in_folder(value.into())),
+        "record" => config.recorder = Some(recorder::Config::in_folder(value.into())),
         "segment" => recorder(config).segment_bytes = number() as usize,
         "segments" => recorder(config).segments = number() as usize,
         "observe" => config.observations = Some(value.into()),
@@ -92,7 +92,7 @@ fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) {
     }
 }
 
-fn recorder(config: &mut Config) -> &mut host::recorder::Config {
+fn recorder(config: &mut Config) -> &mut recorder::Config {
     config.recorder.as_mut().expect("record= first")
 }
 

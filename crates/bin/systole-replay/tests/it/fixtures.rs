@@ -1,6 +1,6 @@
 //! Recordings of every release open whole; see `tests/fixtures`.
 
-use host::replay::{replay, segments};
+use recorder::replay::{replay, segments};
 use membership::{Membership, Setup};
 use testkit::fixture;
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use host::recorder::format::{Deadline, End, Header, Input, Kind, MAGIC, Time, encode};
+use recorder::format::{Deadline, End, Header, Input, Kind, MAGIC, Time, encode};
 use miniature::ring::{self, Ring};
 use sansio::observe::Node;
 use sansio::{Core, Mono, Now, Wall};

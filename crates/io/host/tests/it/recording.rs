@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use host::recorder::format::Kind;
-use host::replay::{Report, read, replay, segments};
+use recorder::format::Kind;
+use recorder::replay::{Report, read, replay, segments};
 use nix::sys::signal::Signal;
 use sansio::wire::Reader;
 

@@ -8,7 +8,7 @@ use sansio::edge::{self, Input, Output};
 use sansio::{Core, NoJob, Record, RecordError, Recorded, Secrets};
 
 use super::*;
-use crate::recorder::{Config, Folder, Recorder};
+use crate::{Config, Folder, Recorder};
 use crate::testing::Scratch;
 
 thread_local! {

@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::str::FromStr;
 
-use crate::recorder::format::Answer;
+use crate::format::Answer;
 
 thread_local! {
     static TAPE: RefCell<Tape> = const { RefCell::new(Tape::Off) };

@@ -19,8 +19,8 @@ use std::path::PathBuf;
 use sansio::edge::Daemon;
 use sansio::{Elided, Mono, Now, Wall};
 
-use crate::recorder::format::{self, Answer, Header, Kind, Time};
-use crate::recorder::{CONTINUED, Digest, INPUT_LIMIT_DEFAULT, INPUT_LIMIT_VARIABLE, PANICKED};
+use crate::format::{self, Answer, Header, Kind, Time};
+use crate::{CONTINUED, Digest, INPUT_LIMIT_DEFAULT, INPUT_LIMIT_VARIABLE, PANICKED};
 use crate::tape::{self, Mismatch};
 
 pub use read::{ReadError, Segment, read, segments};

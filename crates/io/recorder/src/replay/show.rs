@@ -4,7 +4,7 @@ use sansio::edge::{self, FileFound, Input};
 use sansio::{Mono, Wall};
 
 use crate::clock::Civil;
-use crate::recorder::format::{Answer, Kind, Time};
+use crate::format::{Answer, Kind, Time};
 
 /// Bytes that are shown of a payload.
 const BYTES_SHOWN: usize = 32;

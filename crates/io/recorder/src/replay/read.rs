@@ -5,8 +5,8 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use crate::recorder::format::{Damage, Entries, Header, Kind};
-use crate::recorder::{segment_name, segment_numbers};
+use crate::format::{Damage, Entries, Header, Kind};
+use crate::{segment_name, segment_numbers};
 
 /// A segment larger than this is none of ours.
 const SEGMENT_MAX: u64 = 1 << 30;
@@ -88,7 +88,7 @@ pub fn read(path: &Path) -> Result<Segment, ReadError> {
         Some(Err(damage)) => return Err(damage.into()),
         Some(Ok(_)) | None => {
             let what = "the first entry is not a header".to_string();
-            return Err(Damage { at: crate::recorder::format::MAGIC.len(), what }.into());
+            return Err(Damage { at: crate::format::MAGIC.len(), what }.into());
         }
     };
     let mut segment = Segment { path: path.into(), header, entries: Vec::new(), damage: None };
