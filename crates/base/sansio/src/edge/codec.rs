@@ -244,9 +244,11 @@ fn credentials(w: &mut Writer, peer: Credentials) {
 fn child_event(w: &mut Writer, event: &ChildEvent) {
     match event {
         ChildEvent::SpawnFailed { errno, found } => w.u8(0).i32(*errno).u8(u8::from(*found)),
-        ChildEvent::Exited { code, said } => put_child_output(w.u8(1).i32(*code), said),
-        ChildEvent::Signalled { signal, said } => put_child_output(w.u8(2).i32(*signal), said),
-        ChildEvent::TimedOut { said } => put_child_output(w.u8(3), said),
+        ChildEvent::Exited { code, said: output } => put_child_output(w.u8(1).i32(*code), output),
+        ChildEvent::Signalled { signal, said: output } => {
+            put_child_output(w.u8(2).i32(*signal), output)
+        }
+        ChildEvent::TimedOut { said: output } => put_child_output(w.u8(3), output),
         ChildEvent::NoSecret { why } => w.u8(4).blob(why.as_bytes()),
     };
 }

@@ -54,8 +54,8 @@ impl<J: Debug> Debug for Output<J> {
             }
             Self::Job { id, job } => named(f, "Job", &[("id", id), ("job", job)]),
             Self::CancelJob(value) => tuple(f, "CancelJob", value),
-            Self::Allow { who, allowed } => {
-                named(f, "Allow", &[("who", who), ("allowed", allowed)])
+            Self::Allow { who: principal, allowed } => {
+                named(f, "Allow", &[("who", principal), ("allowed", allowed)])
             }
             Self::ReadConfig => f.write_str("ReadConfig"),
             Self::ReadMachine => f.write_str("ReadMachine"),
@@ -84,7 +84,9 @@ impl Debug for FileStep {
         match self {
             Self::List { prefix } => named(f, "List", &[("prefix", prefix)]),
             Self::Read { name, max } => named(f, "Read", &[("name", name), ("max", max)]),
-            Self::Expect { name, is } => named(f, "Expect", &[("name", name), ("is", is)]),
+            Self::Expect { name, is: any_of } => {
+                named(f, "Expect", &[("name", name), ("is", any_of)])
+            }
             Self::Create { name, mode, bytes } => {
                 named(f, "Create", &[("name", name), ("mode", mode), ("bytes", bytes)])
             }
@@ -108,7 +110,7 @@ impl Debug for Print {
 
 impl Debug for Spawn {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Self { child, program, args, env, stdin, timeout_ms, stdout_max, care } = self;
+        let Self { child, program, args, env, stdin, timeout_ms, stdout_max, care: options } = self;
         named(
             f,
             "Spawn",
@@ -120,7 +122,7 @@ impl Debug for Spawn {
                 ("stdin", stdin),
                 ("timeout_ms", timeout_ms),
                 ("stdout_max", stdout_max),
-                ("care", care),
+                ("care", options),
             ],
         )
     }
@@ -128,7 +130,14 @@ impl Debug for Spawn {
 
 impl Debug for Care {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Self { stderr_max, user, secrets, secrets_in_input, spares_group, recorded_as } = self;
+        let Self {
+            stderr_max,
+            user,
+            secrets,
+            secrets_in_input: secrets_on_stdin,
+            spares_group: kill_leader_only,
+            recorded_as: registry_name,
+        } = self;
         named(
             f,
             "Care",
@@ -136,9 +145,9 @@ impl Debug for Care {
                 ("stderr_max", stderr_max),
                 ("user", user),
                 ("secrets", secrets),
-                ("secrets_in_input", secrets_in_input),
-                ("spares_group", spares_group),
-                ("recorded_as", recorded_as),
+                ("secrets_in_input", secrets_on_stdin),
+                ("spares_group", kill_leader_only),
+                ("recorded_as", registry_name),
             ],
         )
     }
@@ -151,11 +160,13 @@ impl Debug for ChildEvent {
                 named(f, "SpawnFailed", &[("errno", errno), ("found", found)])
             }
             Self::NoSecret { why } => named(f, "NoSecret", &[("why", why)]),
-            Self::Exited { code, said } => named(f, "Exited", &[("code", code), ("said", said)]),
-            Self::Signalled { signal, said } => {
-                named(f, "Signalled", &[("signal", signal), ("said", said)])
+            Self::Exited { code, said: output } => {
+                named(f, "Exited", &[("code", code), ("said", output)])
             }
-            Self::TimedOut { said } => named(f, "TimedOut", &[("said", said)]),
+            Self::Signalled { signal, said: output } => {
+                named(f, "Signalled", &[("signal", signal), ("said", output)])
+            }
+            Self::TimedOut { said: output } => named(f, "TimedOut", &[("said", output)]),
         }
     }
 }
