@@ -1,5 +1,5 @@
-//! The id that the linker gave this executable, so that a recording names the
-//! build that can replay it. The same bytes that `file` and debuggers show.
+//! The GNU build ID of the running executable, which `file` and debuggers also show. A recording
+//! stores it to name the build that can replay it.
 
 use std::fmt::Write;
 use std::fs::File;
@@ -7,15 +7,15 @@ use std::io::Read;
 
 use sansio::wire::{Malformed, Reader};
 
-/// The notes stand near the start of an executable.
-const LOOKED_AT: u64 = 64 << 10;
+/// How much of the executable is read. The notes are near its start.
+const READ_LIMIT: u64 = 64 << 10;
 const NOTE_SEGMENT: u32 = 4;
 const BUILD_ID: u32 = 3;
 
-/// The id in hexadecimal; None where the linker was told not to make one.
-pub(crate) fn build_id() -> Option<String> {
+/// The build ID in hexadecimal, or `None` if the linker did not generate one.
+pub fn build_id() -> Option<String> {
     let mut bytes = Vec::new();
-    File::open("/proc/self/exe").ok()?.take(LOOKED_AT).read_to_end(&mut bytes).ok()?;
+    File::open("/proc/self/exe").ok()?.take(READ_LIMIT).read_to_end(&mut bytes).ok()?;
     let id = find(&bytes).ok().flatten()?;
     Some(id.iter().fold(String::new(), |mut text, byte| {
         // Writing to a String cannot fail.
@@ -24,7 +24,7 @@ pub(crate) fn build_id() -> Option<String> {
     }))
 }
 
-/// Goes through the program headers of a 64-bit ELF file.
+/// Searches the note segments of a 64-bit ELF file for the build ID.
 fn find(elf: &[u8]) -> Result<Option<&[u8]>, Malformed> {
     let mut header = Reader::new(elf);
     header.take(32, "an ELF header")?;

@@ -1,13 +1,16 @@
-//! A digest of outputs, by which replay finds that a core did the same again.
+//! The digest of a core's outputs, which a replay compares with the recorded one.
+//!
+//! The algorithm and the texts that it hashes are part of the recording format. Most outputs are
+//! hashed as their `Debug` text, which `sansio` keeps stable.
 
 use std::fmt::{self, Debug, Write};
 
 use sansio::edge::{Daemon, FileStep, Output};
 
-/// Folds outputs into 64 bits. Not cryptographic: it compares a program with
-/// itself, nobody gains by a collision.
+/// A 64-bit hash of a sequence of outputs. It is not cryptographic, because it only compares a
+/// program with itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Digest {
+pub struct Digest {
     pub(crate) count: u64,
     pub(crate) hash: u64,
     /// Whether an output had a text for the log, which the hash leaves out.
@@ -22,14 +25,15 @@ impl Default for Digest {
 
 impl Digest {
     /// Adds an output of `core`, or the summary that the core gives in its place.
-    pub(crate) fn add_from<D: Daemon>(&mut self, core: &D, output: &D::Output) {
+    pub fn add_from<D: Daemon>(&mut self, core: &D, output: &D::Output) {
         let Some(summary) = core.summarize(output) else { return self.add(output) };
         self.count += 1;
         self.bytes(summary.as_bytes());
     }
 
-    /// Adds an output with all its fields except texts for the log, so that rewording a message
-    /// does not invalidate recordings. The frequent outputs with bytes in them are not formatted.
+    /// Adds an output with all its fields except log texts, so that rewording a message does not
+    /// invalidate recordings. The payloads of frequent outputs are hashed directly, which is faster
+    /// than formatting them.
     fn add<J: Debug>(&mut self, output: &Output<J>) {
         self.count += 1;
         match output {
@@ -77,7 +81,7 @@ impl Digest {
     }
 
     fn text(&mut self, text: fmt::Arguments<'_>) {
-        // Only a Debug of the core's own could fail, and then it fails alike in replay.
+        // Only a core's own `Debug` impl can fail, and it fails in the same way in a replay.
         let _ = self.write_fmt(text);
         self.word(0x1f);
     }
@@ -99,7 +103,7 @@ impl Digest {
 
 impl Write for Digest {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        // Byte by byte, since Debug may cut the same text into other pieces.
+        // Hash byte by byte, because `Debug` may split the same text into different pieces.
         text.bytes().for_each(|byte| self.word(u64::from(byte)));
         Ok(())
     }
@@ -111,7 +115,7 @@ mod tests {
 
     use super::*;
 
-    fn of(outputs: &[Output<u8>]) -> Digest {
+    fn digest_of(outputs: &[Output<u8>]) -> Digest {
         let mut digest = Digest::default();
         outputs.iter().for_each(|output| digest.add(output));
         digest
@@ -119,14 +123,16 @@ mod tests {
 
     #[test]
     fn only_the_wording_of_log_texts_is_left_out() {
-        let log = |part, level, text: &str| of(&[Output::Log { part, level, text: text.into() }]);
+        let log =
+            |part, level, text: &str| digest_of(&[Output::Log { part, level, text: text.into() }]);
         assert_eq!(log("MAIN", Level::Error, "old"), log("MAIN", Level::Error, "new"));
         assert_ne!(log("MAIN", Level::Error, "old"), log("MAIN", Level::Notice, "old"));
         assert_ne!(log("MAIN", Level::Error, "old"), log("TOTEM", Level::Error, "old"));
-        let close = |conn, why: &str| of(&[Output::Close { conn: Conn(conn), why: why.into() }]);
+        let close =
+            |conn, why: &str| digest_of(&[Output::Close { conn: Conn(conn), why: why.into() }]);
         assert_eq!(close(1, "old"), close(1, "new"));
         assert_ne!(close(1, "old"), close(2, "old"));
-        assert!(close(1, "old").has_log_text && !of(&[Output::Ready]).has_log_text);
+        assert!(close(1, "old").has_log_text && !digest_of(&[Output::Ready]).has_log_text);
     }
 
     #[test]
@@ -138,16 +144,16 @@ mod tests {
         };
         let persist = |id| Output::Persist { id: PersistId(id), name: "a".into(), bytes: vec![] };
         let all = [
-            of(&[]),
-            of(&[send(1, b"x")]),
-            of(&[send(2, b"x")]),
-            of(&[send(1, b"y")]),
-            of(&[send(1, b"x\0")]),
-            of(&[send(1, b"x"), send(1, b"x")]),
-            of(&[persist(1)]),
-            of(&[persist(2)]),
-            of(&[Output::Ready]),
-            of(&[Output::Exit { code: 0 }]),
+            digest_of(&[]),
+            digest_of(&[send(1, b"x")]),
+            digest_of(&[send(2, b"x")]),
+            digest_of(&[send(1, b"y")]),
+            digest_of(&[send(1, b"x\0")]),
+            digest_of(&[send(1, b"x"), send(1, b"x")]),
+            digest_of(&[persist(1)]),
+            digest_of(&[persist(2)]),
+            digest_of(&[Output::Ready]),
+            digest_of(&[Output::Exit { code: 0 }]),
         ];
         for (i, a) in all.iter().enumerate() {
             for (j, b) in all.iter().enumerate() {

@@ -1,77 +1,77 @@
 //! The file format of a recording.
 //!
-//! A segment is the magic and then entries: a varint length, a protobuf
-//! [`Entry`] of that length, and the CRC-32 of its bytes (little-endian). The
-//! first entry is a [`Header`], the second a [`Snapshot`] where the core gave
-//! one. Files come from machines in trouble: the reader trusts no length, and
-//! says at which offset it stopped and why.
-
-use std::fmt;
+//! A recording is a directory of segment files. A segment is [`MAGIC`] followed by entries. Each
+//! entry is a varint length, a protobuf [`Entry`] of that length, and the little-endian CRC-32
+//! (IEEE 802.3) of the protobuf bytes. The first entry is a [`Header`], and the second is a
+//! [`Snapshot`] if the core provided one. Inputs and deadlines are called *records*.
+//!
+//! Segments often come from machines that crashed, so the reader trusts no length, and reports
+//! where and why it stopped.
 
 use prost::Message;
 
-/// The first bytes of a segment: name and version of the format.
+/// The first bytes of a segment: the name and version of the format.
 pub const MAGIC: &[u8; 8] = b"SYSFLR1\n";
 
-/// No entry is longer; a longer one is damage.
-pub const ENTRY_MAX: usize = 64 << 20;
+/// The longest entry. A greater length indicates damage.
+const MAX_ENTRY_LEN: usize = 64 << 20;
 
-/// One record of a segment.
+/// The [`End::why`] of a segment that another one follows.
+pub(crate) const CONTINUED: &str = "continued in the next segment";
+
+/// The [`End::why`] of a daemon that is unwinding from a panic.
+pub(crate) const PANICKED: &str = "the daemon panicked";
+
+/// One entry of a segment.
 #[derive(Clone, PartialEq, Message)]
 pub struct Entry {
-    /// Which kind, with its fields; None from a newer version.
+    /// `None` if the entry is of a type that a newer version has added.
     #[prost(oneof = "Kind", tags = "1, 2, 3, 4, 5, 6, 7")]
     pub kind: Option<Kind>,
 }
 
-/// The kinds of record.
+/// The types of entry.
 #[derive(Clone, PartialEq, prost::Oneof)]
 pub enum Kind {
-    /// Starts the segment.
     #[prost(message, tag = "1")]
     Header(Header),
-    /// The core's whole state.
     #[prost(message, tag = "2")]
     Snapshot(Snapshot),
-    /// Something happened to the core.
     #[prost(message, tag = "3")]
     Input(Input),
-    /// A deadline was handled.
     #[prost(message, tag = "4")]
     Deadline(Deadline),
-    /// What the core wanted done after the record before; missing when nothing.
+    /// The outputs of the preceding record. It is omitted if there were no outputs and no queries.
     #[prost(message, tag = "5")]
     Outputs(Outputs),
-    /// The recorder could not keep up.
+    /// Records were lost before this segment.
     #[prost(message, tag = "6")]
     Dropped(Dropped),
-    /// The daemon ended, or went on in the next segment.
+    /// The daemon exited, or the recording continues in the next segment.
     #[prost(message, tag = "7")]
     End(End),
 }
 
-/// Who recorded, where and when.
+/// Identifies the daemon and the segment.
 #[derive(Clone, PartialEq, Message)]
 pub struct Header {
-    /// The daemon's name.
     #[prost(string, tag = "1")]
     pub daemon: String,
-    /// Version of the daemon, and id of the build where there is one.
+    /// The daemon's version, followed by its build ID if it has one.
     #[prost(string, tag = "2")]
     pub version: String,
-    /// The machine's name.
     #[prost(string, tag = "3")]
     pub host: String,
-    /// The node's number in the cluster, 0 when it has none.
+    /// The node ID, or 0 if the daemon has none.
     #[prost(uint32, tag = "4")]
     pub node: u32,
-    /// Process id: with `started_wall` the identity of a life of the daemon.
+    /// Together with `started_wall`, this identifies one run of the daemon.
     #[prost(uint32, tag = "5")]
     pub pid: u32,
-    /// When the process started, nanoseconds since 1970 UTC.
+    /// When the process started, in nanoseconds since 1970 UTC.
     #[prost(fixed64, tag = "6")]
     pub started_wall: u64,
-    /// The number of this segment in the process's life, from 0.
+    /// The number of this segment in this run of the daemon, from 0.
     #[prost(uint64, tag = "7")]
     pub segment: u64,
     /// When the segment started.
@@ -80,14 +80,14 @@ pub struct Header {
     /// Whether a snapshot follows.
     #[prost(bool, tag = "9")]
     pub has_snapshot: bool,
-    /// How the daemon was set up, in words of its own: what a core is made
-    /// from when replay begins at process start. Without secrets.
+    /// The daemon's setup in its own encoding, without secrets. A replay that starts at the start
+    /// of the process builds the core from it.
     #[prost(bytes = "vec", tag = "10")]
     pub setup: Vec<u8>,
-    /// Why there is no snapshot although the core gives one.
+    /// Why the snapshot that the core provided was omitted.
     #[prost(string, tag = "11")]
     pub snapshot_missing: String,
-    /// Whether records between the segment before and this one are lost.
+    /// Whether records were lost between the previous segment and this one.
     #[prost(bool, tag = "12")]
     pub after_loss: bool,
     /// Whether [`Outputs::digest`] leaves out texts for the log. Where it includes them, it depends
@@ -96,7 +96,7 @@ pub struct Header {
     pub digests_omit_log_text: bool,
 }
 
-/// The time of an input, as the core was told it.
+/// The time that the core received with an input; see [`sansio::Now`].
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Time {
     /// Nanoseconds of CLOCK_BOOTTIME.
@@ -113,55 +113,53 @@ pub struct Time {
 /// See [`sansio::Recorded::snapshot`].
 #[derive(Clone, PartialEq, Message)]
 pub struct Snapshot {
-    /// The core's bytes.
     #[prost(bytes = "vec", tag = "1")]
     pub state: Vec<u8>,
 }
 
-/// An input as its core redacted it.
+/// An input, as encoded by [`sansio::Recorded::redact`].
 #[derive(Clone, PartialEq, Message)]
 pub struct Input {
-    /// Number of the record in the process's life, from 1, inputs and deadlines together.
+    /// The number of the record in this run of the daemon. Inputs and deadlines share one sequence,
+    /// which starts at 1.
     #[prost(uint64, tag = "1")]
     pub number: u64,
-    /// When.
     #[prost(message, optional, tag = "2")]
     pub at: Option<Time>,
-    /// The cause: which kind of input.
+    /// The input's type, such as `datagram`.
     #[prost(string, tag = "3")]
     pub kind: String,
-    /// What `restore` makes it from.
+    /// The bytes that [`sansio::Recorded::restore`] decodes.
     #[prost(bytes = "vec", tag = "4")]
     pub body: Vec<u8>,
-    /// What was left out.
+    /// Describes the payload if it was omitted.
     #[prost(message, optional, tag = "5")]
     pub elided: Option<Elided>,
-    /// Whether placeholders stand for values that may be secret.
+    /// Whether placeholders replace values that may be secret.
     #[prost(bool, tag = "6")]
     pub redacted: bool,
 }
 
-/// Bulk that was left out.
+/// The length and hash of an omitted payload.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Elided {
-    /// Its length.
     #[prost(uint64, tag = "1")]
     pub len: u64,
-    /// Its FNV-1a hash.
+    /// 64-bit FNV-1a, or 0 if the payload may contain a secret.
     #[prost(fixed64, tag = "2")]
     pub hash: u64,
 }
 
-/// A deadline that the core had asked for.
+/// A deadline that the core handled.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Deadline {
-    /// As of [`Input::number`].
+    /// See [`Input::number`].
     #[prost(uint64, tag = "1")]
     pub number: u64,
     /// When it was handled.
     #[prost(message, optional, tag = "2")]
     pub at: Option<Time>,
-    /// When it was due; the difference is the loop's lateness.
+    /// When it was due. The difference from `at` shows how late the event loop was.
     #[prost(fixed64, tag = "3")]
     pub due: u64,
 }
@@ -169,10 +167,9 @@ pub struct Deadline {
 /// The outputs after one input or deadline, and the machine's answers that led to them.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Outputs {
-    /// How many.
     #[prost(uint64, tag = "1")]
     pub count: u64,
-    /// Their digest: the same core gives the same.
+    /// See [`crate::Digest`].
     #[prost(fixed64, tag = "2")]
     pub digest: u64,
     /// In the order of the core's queries. They are a field and not an entry of their own,
@@ -184,59 +181,72 @@ pub struct Outputs {
 /// The machine's answer to a query of the core; see [`crate::tape`].
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Answer {
-    /// The question with its arguments, such as `name of user 0`.
+    /// The query with its arguments, such as `name of user 0`.
     #[prost(string, tag = "1")]
     pub query: String,
-    /// The values as text; none if the machine did not know.
+    /// The values as text. The list is empty if the machine had no answer.
     #[prost(string, repeated, tag = "2")]
     pub values: Vec<String>,
 }
 
-/// Records that are missing here.
+/// A count of lost records.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Dropped {
-    /// How many inputs and deadlines.
     #[prost(uint64, tag = "1")]
     pub count: u64,
 }
 
-/// Nothing follows in this segment.
+/// The last entry of a segment.
 #[derive(Clone, PartialEq, Message)]
 pub struct End {
-    /// Why.
     #[prost(string, tag = "1")]
     pub why: String,
 }
 
-/// Appends an entry with its frame to `out`.
+/// Appends an entry with its length and checksum to `out`.
 pub fn encode(kind: Kind, out: &mut Vec<u8>) {
     let entry = Entry { kind: Some(kind) };
     let len = entry.encoded_len();
     prost::encoding::encode_varint(len as u64, out);
     let start = out.len();
     entry.encode(out).expect("a Vec grows");
-    let sum = crc32(&out[start..]);
+    let sum = crc32fast::hash(&out[start..]);
     out.extend_from_slice(&sum.to_le_bytes());
 }
 
-/// Damage in a segment: what and where.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The place where a segment stops being readable.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("damaged at byte {at}: {cause}")]
 pub struct Damage {
-    /// Offset of the entry in the file, in bytes.
+    /// The offset of the damaged entry in the file.
     pub at: usize,
-    /// What is wrong with it.
-    pub what: String,
+    pub cause: DamageCause,
 }
 
-impl fmt::Display for Damage {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "damaged at byte {}: {}", self.at, self.what)
-    }
+/// What is wrong with a damaged segment.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DamageCause {
+    #[error("not a flight recording (wrong magic number)")]
+    WrongMagic,
+    #[error("an entry's length is truncated or invalid")]
+    InvalidLength,
+    #[error("an entry exceeds the limit of 64 MiB")]
+    EntryTooLong,
+    #[error("an entry of {len} bytes is truncated")]
+    TruncatedEntry { len: usize },
+    #[error("a checksum is truncated")]
+    TruncatedChecksum,
+    #[error("an entry does not match its checksum")]
+    ChecksumMismatch,
+    #[error(transparent)]
+    Protobuf(#[from] prost::DecodeError),
+    #[error("an entry has an unknown type")]
+    UnknownType,
+    #[error("the first entry is not a header")]
+    MissingHeader,
 }
 
-impl std::error::Error for Damage {}
-
-/// The entries of a segment's bytes, until the end or the first damage.
+/// An iterator over the entries of a segment. It ends after the first error.
 #[derive(Debug)]
 pub struct Entries<'a> {
     bytes: &'a [u8],
@@ -245,34 +255,27 @@ pub struct Entries<'a> {
 }
 
 impl<'a> Entries<'a> {
-    /// Starts behind the magic.
+    /// Checks the magic number, and starts at the first entry.
     pub fn of(bytes: &'a [u8]) -> Result<Self, Damage> {
         if !bytes.starts_with(MAGIC) {
-            let what = "not a flight recording (wrong magic number)".to_string();
-            return Err(Damage { at: 0, what });
+            return Err(Damage { at: 0, cause: DamageCause::WrongMagic });
         }
         Ok(Self { bytes, at: MAGIC.len(), done: false })
     }
 
-    fn damage(&self, what: impl Into<String>) -> Damage {
-        Damage { at: self.at, what: what.into() }
-    }
-
-    fn read(&mut self) -> Result<Kind, Damage> {
+    /// Reads one entry, and advances only if it is valid.
+    fn read(&mut self) -> Result<Kind, DamageCause> {
         let mut rest = &self.bytes[self.at..];
         let len = prost::encoding::decode_varint(&mut rest);
-        let len = len.map_err(|_| self.damage("an entry's length is truncated or invalid"))?;
-        let len = usize::try_from(len).ok().filter(|len| *len <= ENTRY_MAX);
-        let len = len.ok_or_else(|| self.damage("an entry exceeds the limit of 64 MiB"))?;
-        let body = rest.get(..len);
-        let body =
-            body.ok_or_else(|| self.damage(format!("an entry of {len} bytes is truncated")))?;
-        let sum = rest.get(len..len + 4).ok_or_else(|| self.damage("a checksum is truncated"))?;
-        if sum != crc32(body).to_le_bytes() {
-            return Err(self.damage("an entry does not match its checksum"));
+        let len = len.map_err(|_| DamageCause::InvalidLength)?;
+        let len = usize::try_from(len).ok().filter(|len| *len <= MAX_ENTRY_LEN);
+        let len = len.ok_or(DamageCause::EntryTooLong)?;
+        let body = rest.get(..len).ok_or(DamageCause::TruncatedEntry { len })?;
+        let sum = rest.get(len..len + 4).ok_or(DamageCause::TruncatedChecksum)?;
+        if sum != crc32fast::hash(body).to_le_bytes() {
+            return Err(DamageCause::ChecksumMismatch);
         }
-        let entry = Entry::decode(body).map_err(|why| self.damage(why.to_string()))?;
-        let kind = entry.kind.ok_or_else(|| self.damage("an entry has an unknown type"))?;
+        let kind = Entry::decode(body)?.kind.ok_or(DamageCause::UnknownType)?;
         self.at = self.bytes.len() - (rest.len() - len - 4);
         Ok(kind)
     }
@@ -285,35 +288,10 @@ impl Iterator for Entries<'_> {
         if self.done || self.at == self.bytes.len() {
             return None;
         }
-        let entry = self.read();
+        let entry = self.read().map_err(|cause| Damage { at: self.at, cause });
         self.done = entry.is_err();
         Some(entry)
     }
-}
-
-/// CRC-32 (IEEE 802.3), a byte at a time.
-fn crc32(bytes: &[u8]) -> u32 {
-    let step =
-        |crc: u32, byte: &u8| CRC_TABLE[(crc as usize ^ usize::from(*byte)) & 0xff] ^ (crc >> 8);
-    !bytes.iter().fold(!0, step)
-}
-
-const CRC_TABLE: [u32; 256] = crc_table();
-
-const fn crc_table() -> [u32; 256] {
-    let mut table = [0; 256];
-    let mut index = 0;
-    while index < 256 {
-        let mut crc = index;
-        let mut bit = 0;
-        while bit < 8 {
-            crc = if crc & 1 == 1 { 0xedb8_8320 ^ (crc >> 1) } else { crc >> 1 };
-            bit += 1;
-        }
-        table[index as usize] = crc;
-        index += 1;
-    }
-    table
 }
 
 #[cfg(test)]
@@ -355,7 +333,7 @@ mod tests {
 
     #[test]
     fn the_checksum_is_the_usual_one() {
-        assert_eq!(crc32(b"123456789"), 0xcbf4_3926);
+        assert_eq!(crc32fast::hash(b"123456789"), 0xcbf4_3926);
     }
 
     #[test]
@@ -372,7 +350,7 @@ mod tests {
             assert!(good < 7);
             match damage {
                 Some(damage) => assert!(damage.at <= cut),
-                // Exactly between two entries: nothing is wrong with what is there.
+                // A cut exactly between two entries leaves a valid segment.
                 None => ends += 1,
             }
         }
@@ -410,6 +388,6 @@ mod tests {
         let mut huge = MAGIC.to_vec();
         prost::encoding::encode_varint(u64::MAX, &mut huge);
         let damage = read(&huge).1.unwrap();
-        assert_eq!((damage.at, damage.what.contains("64 MiB")), (8, true));
+        assert_eq!((damage.at, damage.cause.to_string().contains("64 MiB")), (8, true));
     }
 }

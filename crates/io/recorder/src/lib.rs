@@ -1,16 +1,25 @@
-//! The flight recorder: what happened to a core, in a bounded set of files.
+//! The flight recorder: a bounded on-disk record of a core's inputs, from which the daemon's
+//! behaviour can be replayed.
 //!
 //! ```text
-//!   loop -> redact -> ring in memory -> thread -> segment-00000041.flr
+//!   event loop -> redact -> ring buffer -> writer thread -> segment-00000041.flr
 //! ```
-//! The loop copies entries into the ring and never waits. What finds no room is
-//! lost and counted; then, as soon as half of the ring is free, a new segment
-//! begins with a snapshot and the count, so that replay can go on from there.
+//! The event loop copies entries into the ring and never waits. Records that do not fit are dropped
+//! and counted. Once half of the ring is free again, a new segment starts with a snapshot and that
+//! count, so that a replay can resume there.
+//!
+//! - [`Recorder`] writes a recording. The driver in `host` calls it.
+//! - [`mod@format`] defines the files.
+//! - [`replay`] reads recordings and runs a core on them.
+//! - [`tape`] records the answers to the queries that a core makes to the machine.
 
+mod build_id;
 mod digest;
 pub mod format;
 mod redaction;
+pub mod replay;
 mod ring;
+pub mod tape;
 mod writer;
 
 use std::path::PathBuf;
@@ -20,52 +29,55 @@ use std::time::{Duration, Instant};
 
 use sansio::{Elided, Mono, Now, Recorded, Secrets};
 
-pub(crate) use digest::Digest;
-use format::{Dropped, End, Header, Kind, Outputs, Snapshot, Time};
-pub(crate) use writer::{Folder, Storage, segment_name, segment_numbers};
-use writer::{Shared, Tag};
+pub use build_id::build_id;
+pub use digest::Digest;
+use format::{CONTINUED, Dropped, End, Header, Kind, Outputs, PANICKED, Snapshot, Time};
+use redaction::Masker;
+use writer::{SegmentDirectory, Storage, Tag, WriterStatus};
 
-/// The environment variable that sets [`Config::bulk_max`].
-pub(crate) const INPUT_LIMIT_VARIABLE: &str = "SYSTOLE_RECORDING_MAX_INPUT";
+/// The environment variable that sets [`Config::max_input_bytes`].
+pub const INPUT_LIMIT_VARIABLE: &str = "SYSTOLE_RECORDING_MAX_INPUT";
 /// Longer inputs are mostly whole CIBs, which would soon fill the segments.
-pub(crate) const INPUT_LIMIT_DEFAULT: usize = 16 << 10;
+const INPUT_LIMIT_DEFAULT: usize = 16 << 10;
 /// An input must leave room for others in the ring and in a segment.
 const INPUT_LIMIT_MAX: usize = 1 << 20;
-/// Beyond this many secrets, a new segment numbers them afresh in order to bound the memory.
-const SECRETS_MAX: usize = 1 << 16;
+/// Beyond this many secrets, the next segment restarts their numbering, to bound the memory.
+const MAX_SECRETS: usize = 1 << 16;
 
-/// What is recorded, and how much of it is kept.
+/// Where a recording is written, and how much of it is kept.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The folder of the segments, one daemon's alone; made if it is not there.
-    pub folder: PathBuf,
-    /// Bytes of records in a segment, at most; a snapshot comes on top, of at most as many.
-    /// From half of them on the next segment begins when the core gives a snapshot.
+    /// The directory for the segments. It is created if necessary, and must not be shared with
+    /// another daemon.
+    pub directory: PathBuf,
+    /// The limit for the records of one segment. Its snapshot may take as many bytes again. A
+    /// segment that is half full ends as soon as the core can provide a snapshot.
     pub segment_bytes: usize,
-    /// Segments that are kept.
+    /// How many segments are kept.
     pub segments: usize,
-    /// Memory between the loop and the writing thread.
+    /// The size of the buffer between the event loop and the writer thread.
     pub ring_bytes: usize,
-    /// Longer inputs are recorded by length and hash only.
-    pub bulk_max: usize,
+    /// Only the length and hash of a longer input are recorded.
+    pub max_input_bytes: usize,
 }
 
 impl Config {
     /// Defaults for a daemon: 8 segments of 4 MiB.
-    pub fn in_folder(folder: PathBuf) -> Self {
+    #[deprecated = "later:in_folder=in_directory"]
+    pub fn in_folder(directory: PathBuf) -> Self {
         Self {
-            folder,
+            directory,
             segment_bytes: 4 << 20,
             segments: 8,
             ring_bytes: 4 << 20,
-            bulk_max: INPUT_LIMIT_DEFAULT,
+            max_input_bytes: INPUT_LIMIT_DEFAULT,
         }
     }
 
     /// Applies the value of [`INPUT_LIMIT_VARIABLE`], or warns that it is invalid.
-    pub(crate) fn set_input_limit(&mut self, value: &str) {
+    pub fn set_input_limit(&mut self, value: &str) {
         match value.parse() {
-            Ok(bytes @ INPUT_LIMIT_DEFAULT..=INPUT_LIMIT_MAX) => self.bulk_max = bytes,
+            Ok(bytes @ INPUT_LIMIT_DEFAULT..=INPUT_LIMIT_MAX) => self.max_input_bytes = bytes,
             _ if value.is_empty() => {}
             _ => tracing::warn!(
                 "Ignoring invalid value '{value}' of {INPUT_LIMIT_VARIABLE}: use a number of bytes \
@@ -75,100 +87,128 @@ impl Config {
     }
 }
 
-/// An input or deadline.
+/// The tag of a *record*, which is an input or a deadline.
 const RECORD: Tag = Tag { new_segment: false, records: 1 };
-/// Something else.
+/// The tag of any other entry. Losing one does not count as a lost record.
 const ENTRY: Tag = Tag { new_segment: false, records: 0 };
-/// A segment that cannot be written is tried again after this time.
+/// How long the recorder pauses after a loss before it tries to start a new segment.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// The loop's side of the recorder.
-pub(crate) struct Recorder {
+/// The stack size of the writer thread. It is small because a daemon that locks its memory keeps
+/// every page of a stack resident.
+const WRITER_STACK_BYTES: usize = 256 << 10;
+
+/// Records one core. All methods run on the event loop, and only [`Recorder::finish`] waits.
+///
+/// The driver calls [`Recorder::process_start`], [`Recorder::input`] or [`Recorder::deadline`]
+/// before each step of the core, and [`Recorder::outputs`] after it has drained the outputs.
+pub struct Recorder {
     config: Config,
     header: Header,
     ring: ring::Producer,
-    shared: Arc<Shared>,
+    writer_status: Arc<WriterStatus>,
     thread: std::thread::Thread,
     secrets: Secrets,
-    masker: crate::secret::Masker,
+    masker: Masker,
     state: State,
-    /// Bytes of records in this segment.
+    /// The bytes of records in the current segment.
     written: usize,
-    /// Whether replay cannot use this segment: it follows a loss without a snapshot.
-    adrift: bool,
-    /// Of the last record.
+    /// Whether the current segment cannot be replayed, because no snapshot has been written since
+    /// records were lost.
+    needs_snapshot: bool,
+    /// The number of the latest record.
     number: u64,
     total_lost: Arc<AtomicU64>,
-    scratch: Vec<u8>,
-    pushed: bool,
+    buffer: Vec<u8>,
+    /// Whether entries were queued since the writer thread was last woken.
+    needs_wakeup: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// No segment yet.
-    Fresh,
+    /// No segment has been started.
+    NotStarted,
     /// Records go to the current segment.
     Recording,
-    /// Records are lost until a new segment begins, not before `retry`. When
-    /// the disk has failed, what is still in the ring is lost as well, and has
-    /// to be counted first.
-    Losing { lost: u64, retry: Mono, failed: bool },
+    /// Records are dropped until a new segment starts, which is not before `retry`. If a write has
+    /// `failed`, the entries still in the ring are lost too, and the ring must drain so that they
+    /// are counted.
+    Dropping { lost: u64, retry: Mono, failed: bool },
 }
 
 impl Recorder {
-    /// Starts the thread; `header` says who records.
-    pub(crate) fn start(
+    /// Starts the writer thread.
+    ///
+    /// `header` identifies the daemon in each segment. `is_private` recognizes the names of further
+    /// parameters whose values must be masked. Dropped records are counted in `total_lost`.
+    ///
+    /// # Errors
+    /// The thread cannot be started.
+    pub fn start(
+        config: Config,
+        header: Header,
+        is_private: fn(&str) -> bool,
+        total_lost: Arc<AtomicU64>,
+    ) -> std::io::Result<Self> {
+        let storage = Box::new(SegmentDirectory::new(&config.directory, config.segments));
+        Self::with_storage(config, header, storage, is_private, total_lost)
+    }
+
+    fn with_storage(
         config: Config,
         mut header: Header,
         storage: Box<dyn Storage>,
+        is_private: fn(&str) -> bool,
         total_lost: Arc<AtomicU64>,
     ) -> std::io::Result<Self> {
-        let mut masker = crate::secret::masker();
+        let mut masker = Masker::new(is_private);
         masker.overwrite(&mut header.setup);
         let (producer, consumer) = ring::ring(config.ring_bytes);
-        let shared = Arc::new(Shared::default());
-        let theirs = shared.clone();
-        let work = move || writer::run(consumer, storage, &theirs);
-        let thread = crate::threads::small("recorder").spawn(work)?;
+        let writer_status = Arc::new(WriterStatus::default());
+        let status_for_thread = writer_status.clone();
+        let work = move || writer::run(consumer, storage, &status_for_thread);
+        let thread = std::thread::Builder::new().name("recorder".into());
+        let thread = thread.stack_size(WRITER_STACK_BYTES).spawn(work)?;
         Ok(Self {
             config,
             header,
             ring: producer,
-            shared,
+            writer_status,
             thread: thread.thread().clone(),
             secrets: Secrets::default(),
             masker,
-            state: State::Fresh,
+            state: State::NotStarted,
             written: 0,
-            adrift: false,
+            needs_snapshot: false,
             number: 0,
             total_lost,
-            scratch: Vec::new(),
-            pushed: false,
+            buffer: Vec::new(),
+            needs_wakeup: false,
         })
     }
 
-    /// Before the first outputs of a core that was made at `now`.
-    pub(crate) fn process_start<C: Recorded>(&mut self, now: Now, core: &C) {
-        if !self.prepare(now, core) {
-            self.lose(0, now.mono);
+    /// Starts the first segment, for a core that was built at `now`.
+    pub fn process_start<C: Recorded>(&mut self, now: Now, core: &C) {
+        if !self.ensure_segment(now, core) {
+            self.count_loss(0, now.mono);
         }
     }
 
-    /// Before the core handles `input`; its outbox is empty.
-    pub(crate) fn input<C: Recorded>(&mut self, now: Now, core: &C, input: &C::Input) {
+    /// Records an input that the core is about to handle. The core's outbox must be empty.
+    pub fn input<C: Recorded>(&mut self, now: Now, core: &C, input: &C::Input) {
         self.number += 1;
-        if !self.prepare(now, core) {
-            return self.lose(1, now.mono);
+        if !self.ensure_segment(now, core) {
+            return self.count_loss(1, now.mono);
         }
         let replacements = self.secrets.replacements();
         let record = C::redact(input, &mut self.secrets);
         let mut redacted = self.secrets.replacements() != replacements;
         let (mut body, mut elided) = (record.body, record.elided);
-        if body.len() > self.config.bulk_max {
+        if body.len() > self.config.max_input_bytes {
             elided = Some(Elided::of(&body));
             body.clear();
         } else if redaction::may_hide_secret(&mut self.masker, &body) {
+            // The hash is omitted too, because it could be used to check a guess of the secret.
             elided = Some(Elided { len: body.len() as u64, hash: 0 });
             body.clear();
         }
@@ -178,89 +218,92 @@ impl Recorder {
         let kind = record.kind.to_string();
         let entry = Kind::Input(format::Input { number, at, kind, body, elided, redacted });
         if !self.push(RECORD, entry) {
-            self.lose(1, now.mono);
+            self.count_loss(1, now.mono);
         }
     }
 
-    /// Before the core handles the deadline that was `due`.
-    pub(crate) fn deadline<C: Recorded>(&mut self, now: Now, core: &C, due: Mono) {
+    /// Records that the core is about to handle the deadline `due`.
+    pub fn deadline<C: Recorded>(&mut self, now: Now, core: &C, due: Mono) {
         self.number += 1;
         let deadline = format::Deadline { number: self.number, at: Some(time(now)), due: due.0 };
-        if !self.prepare(now, core) || !self.push(RECORD, Kind::Deadline(deadline)) {
-            self.lose(1, now.mono);
+        if !self.ensure_segment(now, core) || !self.push(RECORD, Kind::Deadline(deadline)) {
+            self.count_loss(1, now.mono);
         }
     }
 
-    /// After the outputs of the last record have been drained.
-    pub(crate) fn outputs(&mut self, now: Mono, digest: Digest) {
+    /// Records the digest of the last step's outputs, and the machine's answers during that step.
+    pub fn outputs(&mut self, now: Mono, digest: Digest) {
         let answers = crate::tape::take();
         if (digest.count == 0 && answers.is_empty()) || self.state != State::Recording {
             return;
         }
         let outputs = Outputs { count: digest.count, digest: digest.hash, answers };
         if !self.push(ENTRY, Kind::Outputs(outputs)) {
-            // No record is lost, but without its outputs replay would find a difference.
-            self.lose(0, now);
+            // No record is lost, but a replay would report the missing outputs as a difference.
+            self.count_loss(0, now);
         }
     }
 
-    /// Lets the thread know that there is something to write. Once per turn of
-    /// the loop: waking costs a system call.
-    pub(crate) fn wake(&mut self) {
-        if std::mem::take(&mut self.pushed) {
+    /// Wakes the writer thread if entries are queued. That costs a system call, so call it once per
+    /// turn of the event loop.
+    pub fn wake(&mut self) {
+        if std::mem::take(&mut self.needs_wakeup) {
             self.thread.unpark();
         }
     }
 
-    /// Ends the recording and waits for the disk, but not longer than `patience`.
-    pub(crate) fn finish(&mut self, why: &str, patience: Duration) {
-        if self.shared.ending.load(Ordering::Relaxed) {
+    /// Ends the recording, and waits up to `timeout` for it to be written.
+    pub fn finish(&mut self, why: &str, timeout: Duration) {
+        if self.writer_status.ending.load(Ordering::Relaxed) {
             return;
         }
         if self.state == State::Recording {
             self.push(ENTRY, Kind::End(End { why: why.to_string() }));
         }
-        self.shared.ending.store(true, Ordering::Release);
+        self.writer_status.ending.store(true, Ordering::Release);
         self.thread.unpark();
-        let end = Instant::now() + patience;
-        while !self.shared.ended.load(Ordering::Acquire) && Instant::now() < end {
+        let end = Instant::now() + timeout;
+        while !self.writer_status.ended.load(Ordering::Acquire) && Instant::now() < end {
             std::thread::sleep(Duration::from_millis(1));
         }
     }
 
-    /// Whether a record can be pushed: begins a segment when one is due.
-    fn prepare<C: Recorded>(&mut self, now: Now, core: &C) -> bool {
-        if self.shared.failed.swap(false, Ordering::AcqRel) {
-            self.lose(0, now.mono);
-            if let State::Losing { failed, .. } = &mut self.state {
+    /// Starts a new segment if one is due. Returns whether a record can be written now.
+    fn ensure_segment<C: Recorded>(&mut self, now: Now, core: &C) -> bool {
+        if self.writer_status.failed.swap(false, Ordering::AcqRel) {
+            self.count_loss(0, now.mono);
+            if let State::Dropping { failed, .. } = &mut self.state {
                 *failed = true;
             }
         }
         match self.state {
-            State::Fresh => self.begin(now, None),
-            State::Losing { retry, .. } if now.mono < retry => false,
-            State::Losing { failed: true, .. } if !self.ring.is_empty() => false,
-            State::Losing { failed: false, .. } if !self.ring.is_half_free() => false,
-            State::Losing { .. } => self.begin(now, core.snapshot()),
-            State::Recording if self.adrift || self.written >= self.config.segment_bytes / 2 => {
+            State::NotStarted => self.start_segment(now, None),
+            State::Dropping { retry, .. } if now.mono < retry => false,
+            State::Dropping { failed: true, .. } if !self.ring.is_empty() => false,
+            State::Dropping { failed: false, .. } if !self.ring.is_half_free() => false,
+            State::Dropping { .. } => self.start_segment(now, core.snapshot()),
+            State::Recording
+                if self.needs_snapshot || self.written >= self.config.segment_bytes / 2 =>
+            {
                 let snapshot = core.snapshot();
                 let forced = self.written >= self.config.segment_bytes;
                 if !forced && snapshot.is_none() {
                     return true;
                 }
-                self.begin(now, snapshot)
+                self.start_segment(now, snapshot)
             }
             State::Recording => true,
         }
     }
 
-    fn begin(&mut self, now: Now, snapshot: Option<Vec<u8>>) -> bool {
-        let unwritten = self.shared.unwritten.load(Ordering::Acquire);
+    /// Starts a segment. Returns false if the ring has no room for its header and snapshot.
+    fn start_segment(&mut self, now: Now, snapshot: Option<Vec<u8>>) -> bool {
+        let unwritten = self.writer_status.unwritten.load(Ordering::Acquire);
         let lost = match self.state {
-            State::Losing { lost, .. } => Some(lost + unwritten),
-            State::Fresh | State::Recording => (unwritten > 0).then_some(unwritten),
+            State::Dropping { lost, .. } => Some(lost + unwritten),
+            State::NotStarted | State::Recording => (unwritten > 0).then_some(unwritten),
         };
-        let (snapshot, snapshot_missing) = self.bounded(snapshot);
+        let (snapshot, snapshot_missing) = self.limit_snapshot(snapshot);
         let header = Header {
             at: Some(time(now)),
             has_snapshot: snapshot.is_some(),
@@ -273,13 +316,13 @@ impl Recorder {
         if !self.ring.has_room(needed) {
             return false;
         }
-        self.adrift = snapshot.is_none() && (lost.is_some() || self.adrift);
+        self.needs_snapshot = snapshot.is_none() && (lost.is_some() || self.needs_snapshot);
         if self.state == State::Recording {
             self.push(ENTRY, Kind::End(End { why: CONTINUED.into() }));
         }
-        // A replay carries its core over a boundary without a snapshot, so the placeholders that
-        // the core holds must keep their meaning.
-        if snapshot.is_some() || lost.is_some() || self.secrets.distinct() > SECRETS_MAX {
+        // Without a snapshot, a replay continues with the core of the previous segment. The
+        // placeholders in that core must keep their meaning, so the numbering continues too.
+        if snapshot.is_some() || lost.is_some() || self.secrets.distinct() > MAX_SECRETS {
             self.secrets = Secrets::default();
         }
         self.push(Tag { new_segment: true, records: 0 }, Kind::Header(header));
@@ -288,7 +331,7 @@ impl Recorder {
         }
         if let Some(count) = lost {
             self.push(Tag { new_segment: false, records: count }, Kind::Dropped(Dropped { count }));
-            self.shared.unwritten.fetch_sub(unwritten, Ordering::AcqRel);
+            self.writer_status.unwritten.fetch_sub(unwritten, Ordering::AcqRel);
         }
         self.header.segment += 1;
         self.written = 0;
@@ -296,53 +339,47 @@ impl Recorder {
         true
     }
 
-    /// The core's state, or why the segment has to do without.
-    fn bounded(&self, snapshot: Option<Vec<u8>>) -> (Option<Vec<u8>>, String) {
-        let most = self.config.segment_bytes.min(self.ring.max_item() / 2);
+    /// Returns the snapshot if it is small enough, or else the reason why it is omitted.
+    fn limit_snapshot(&self, snapshot: Option<Vec<u8>>) -> (Option<Vec<u8>>, String) {
+        let limit = self.config.segment_bytes.min(self.ring.max_item() / 2);
         match snapshot {
-            Some(state) if state.len() > most => {
-                (None, format!("it has {} bytes, {most} are allowed", state.len()))
+            Some(state) if state.len() > limit => {
+                (None, format!("it has {} bytes, {limit} are allowed", state.len()))
             }
             snapshot => (snapshot, String::new()),
         }
     }
 
     fn push(&mut self, tag: Tag, kind: Kind) -> bool {
-        self.scratch.clear();
-        self.scratch.extend_from_slice(&tag.encode());
-        format::encode(kind, &mut self.scratch);
-        self.written += self.scratch.len();
-        self.pushed = true;
-        self.ring.push(&self.scratch)
+        self.buffer.clear();
+        self.buffer.extend_from_slice(&tag.encode());
+        format::encode(kind, &mut self.buffer);
+        self.written += self.buffer.len();
+        self.needs_wakeup = true;
+        self.ring.push(&self.buffer)
     }
 
-    fn lose(&mut self, records: u64, now: Mono) {
+    fn count_loss(&mut self, records: u64, now: Mono) {
         self.total_lost.fetch_add(records, Ordering::Relaxed);
         self.state = match self.state {
-            State::Losing { lost, retry, failed } => {
-                State::Losing { lost: lost + records, retry, failed }
+            State::Dropping { lost, retry, failed } => {
+                State::Dropping { lost: lost + records, retry, failed }
             }
-            State::Fresh | State::Recording => {
-                State::Losing { lost: records, retry: now + RETRY_AFTER, failed: false }
+            State::NotStarted | State::Recording => {
+                State::Dropping { lost: records, retry: now + RETRY_AFTER, failed: false }
             }
         };
     }
 }
 
 impl Drop for Recorder {
-    /// Also when a core panics: its last input is what the recording is for.
+    /// This also runs when the core panics. Its last input is then the most valuable one.
     fn drop(&mut self) {
         // A replay needs the answers that the core received before it panicked.
         self.outputs(Mono(0), Digest::default());
         self.finish(PANICKED, Duration::from_secs(1));
     }
 }
-
-/// How the recorder ends a segment when the daemon unwinds.
-pub(crate) const PANICKED: &str = "the daemon panicked";
-
-/// Why a segment ends that another one follows.
-pub(crate) const CONTINUED: &str = "continued in the next segment";
 
 fn time(now: Now) -> Time {
     Time { mono: now.mono.0, wall: now.wall.0, utc_offset_s: now.utc_offset_s }

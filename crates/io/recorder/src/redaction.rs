@@ -1,15 +1,16 @@
-//! Keeps the secrets of the CIB out of every daemon's recording.
+//! Detects CIB secrets in compressed payloads, where they cannot be masked in place.
 
 use std::io::Read;
 
-use crate::secret::Masker;
+/// Masks secret parameter values. The function recognizes the names of private parameters.
+pub(crate) type Masker = pcmk_types::secret::Masker<fn(&str) -> bool>;
 
 /// The beginning of a bzip2 stream's first block, which follows `BZh` and a digit.
 const BZIP2_BLOCK: &[u8] = b"1AY&SY";
 const BZIP2_HEADER_LEN: usize = 4;
 const DECOMPRESSED_MAX: u64 = 16 << 20;
 
-/// Whether a body has a compressed text that has a secret, or that cannot be read to its end.
+/// Whether `body` contains a bzip2 stream that holds a secret or cannot be read to its end.
 pub(super) fn may_hide_secret(masker: &mut Masker, body: &[u8]) -> bool {
     let is_start = |it: &[u8]| it.starts_with(b"BZh") && it.ends_with(BZIP2_BLOCK);
     let Some(start) = body.windows(BZIP2_HEADER_LEN + BZIP2_BLOCK.len()).position(is_start) else {
@@ -34,7 +35,7 @@ mod tests {
             encoder.read_to_end(&mut body).unwrap();
             [body, b"tail".to_vec()].concat()
         };
-        let hides = |body: &[u8]| may_hide_secret(&mut crate::secret::masker(), body);
+        let hides = |body: &[u8]| may_hide_secret(&mut Masker::new(|_| false), body);
         let harmless = body("<nvpair name='ip' value='x'/>");
         assert!(hides(&body("<nvpair name='passwd' value='x'/>")) && !hides(&harmless));
         assert!(hides(&harmless[..30]) && !hides(b"BZh9"));

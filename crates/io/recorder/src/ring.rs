@@ -1,16 +1,12 @@
-//! The loop's way to the recorder's thread: a ring of words that neither side
-//! ever waits for.
+//! A wait-free ring buffer from the event loop to the writer thread.
 //!
-//! One producer, one consumer. Items lie one behind the other, each a word with
-//! its length in bytes and then its bytes, filled up to whole words. `head` and
-//! `tail` only grow; a word's place is its number modulo the size. The producer
-//! publishes an item by storing `head` after its words (release), the consumer
-//! gives the words back by storing `tail` after it has dealt with them.
+//! It has one producer and one consumer. An item is a word with its length in bytes, followed by
+//! its bytes padded to whole words. `head` and `tail` count words and only grow; a word's index is
+//! its count modulo the size. The producer publishes an item by storing `head` (release) after
+//! writing it. The consumer frees an item by storing `tail` after processing it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-
-use crate::sys;
 
 const WORD: usize = size_of::<u64>();
 
@@ -20,25 +16,33 @@ struct Ring {
     tail: AtomicUsize,
 }
 
-/// The loop's side.
+/// The event loop's end of the ring.
 pub(crate) struct Producer(Arc<Ring>);
 
-/// The thread's side. An item's place is given back when the next is asked for:
-/// what the producer sees as gone has been dealt with.
+/// The writer thread's end of the ring. An item is freed only by the next [`Consumer::pop`], so an
+/// empty ring proves to the producer that all items have been processed.
 pub(crate) struct Consumer {
     ring: Arc<Ring>,
     next: usize,
 }
 
-/// A ring of `bytes`, touched and, where the limits allow it, locked in memory.
+/// Creates a ring of `bytes`. Its pages are touched, and locked in memory if the limits allow it.
 pub(crate) fn ring(bytes: usize) -> (Producer, Consumer) {
     let words: Box<[AtomicU64]> =
         (0..bytes.div_ceil(WORD).max(16)).map(|_| AtomicU64::new(0)).collect();
-    if let Err(error) = sys::lock_memory(&words) {
+    if let Err(error) = lock_memory(&words) {
         tracing::debug!("Cannot lock the flight recorder's buffer in memory: {error}");
     }
     let ring = Arc::new(Ring { words, head: AtomicUsize::new(0), tail: AtomicUsize::new(0) });
     (Producer(ring.clone()), Consumer { ring, next: 0 })
+}
+
+/// Locks the pages of `words` in memory until the process exits.
+#[allow(unsafe_code, reason = "mlock has no safe wrapper")]
+fn lock_memory(words: &[AtomicU64]) -> std::io::Result<()> {
+    // SAFETY: the range is a live allocation; mlock does not change its contents.
+    let result = unsafe { libc::mlock(words.as_ptr().cast(), size_of_val(words)) };
+    if result < 0 { Err(std::io::Error::last_os_error()) } else { Ok(()) }
 }
 
 fn words_for(bytes: usize) -> usize {
@@ -46,7 +50,7 @@ fn words_for(bytes: usize) -> usize {
 }
 
 impl Producer {
-    /// Appends an item; false when there is no room for it.
+    /// Appends an item. Returns false if it does not fit.
     pub(crate) fn push(&mut self, item: &[u8]) -> bool {
         if !self.has_room(item.len()) {
             return false;
@@ -69,12 +73,11 @@ impl Producer {
         words_for(bytes) <= self.free_words()
     }
 
-    /// Whether the other side has taken everything.
+    /// Whether the consumer has processed all items.
     pub(crate) fn is_empty(&self) -> bool {
         self.free_words() == self.0.words.len()
     }
 
-    /// Whether at least half of the ring is free.
     pub(crate) fn is_half_free(&self) -> bool {
         self.free_words() >= self.0.words.len() / 2
     }
@@ -88,12 +91,14 @@ impl Producer {
         let ring = &*self.0;
         let used =
             ring.head.load(Ordering::Relaxed).wrapping_sub(ring.tail.load(Ordering::Acquire));
+        debug_assert!(used <= ring.words.len(), "the producer never overtakes the consumer");
         ring.words.len() - used
     }
 }
 
 impl Consumer {
-    /// Takes the oldest item into `item`; false when there is none.
+    /// Frees the previous item, and copies the oldest one into `item`. Returns false if there is
+    /// none.
     pub(crate) fn pop(&mut self, item: &mut Vec<u8>) -> bool {
         let ring = &*self.ring;
         let mut at = self.next;
@@ -112,7 +117,6 @@ impl Consumer {
         true
     }
 
-    /// Whether nothing waits.
     pub(crate) fn is_empty(&self) -> bool {
         self.next == self.ring.head.load(Ordering::Acquire)
     }
@@ -142,7 +146,7 @@ mod tests {
             assert!(consumer.pop(&mut item));
             assert_eq!(item, vec![round; len]);
         }
-        assert!(!consumer.pop(&mut item), "asking again gives the last item's place back");
+        assert!(!consumer.pop(&mut item), "the next pop frees the last item");
         assert!(!producer.push(&[0; 200]), "longer than the ring");
         while producer.push(b"eleven byte") {}
         assert!(!producer.is_half_free());

@@ -1,9 +1,9 @@
-//! The tape: the machine's answers to a core's synchronous queries.
+//! The tape: records and replays the machine's answers to a core's synchronous queries.
 //!
 //! Some facts, such as a user's name or the load, are needed in the middle of a handler. A core
-//! asks for them through a trait or a function pointer, whose implementation calls [`ask`]. In a
+//! queries them through a trait or a function pointer, whose implementation calls [`query`]. In a
 //! daemon that records, the answers are stored with the outputs of the input or deadline that
-//! caused the queries. In a replay they come from the recording, and the machine is not asked.
+//! caused the queries. In a replay they come from the recording, and the machine is not queried.
 //!
 //! The tape belongs to the thread that drives the core, because a function pointer cannot carry a
 //! handle. Jobs run on other threads and need no tape: their whole outcome is recorded.
@@ -31,43 +31,29 @@ struct Playback {
 }
 
 /// How the queries of a replayed core differ from the recorded ones.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Mismatch {
-    Unrecorded { asked: String },
-    Different { asked: String, recorded: String },
-    NotAsked { recorded: String },
-    Unreadable { asked: String },
-}
-
-impl fmt::Display for Mismatch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unrecorded { asked } => {
-                write!(f, "the core queried \"{asked}\", but the recording has no such query")
-            }
-            Self::Different { asked, recorded } => {
-                write!(f, "the core queried \"{asked}\", but the recording has \"{recorded}\"")
-            }
-            Self::NotAsked { recorded } => {
-                write!(f, "the core did not make the recorded query \"{recorded}\"")
-            }
-            Self::Unreadable { asked } => {
-                write!(f, "the recorded answer to \"{asked}\" is not valid")
-            }
-        }
-    }
+    #[error("the core queried \"{query}\", but the recording has no such query")]
+    Unrecorded { query: String },
+    #[error("the core queried \"{query}\", but the recording has \"{recorded}\"")]
+    Different { query: String, recorded: String },
+    #[error("the core did not make the recorded query \"{recorded}\"")]
+    NotQueried { recorded: String },
+    #[error("the recorded answer to \"{query}\" is not valid")]
+    Unreadable { query: String },
 }
 
 /// Answers a query with the values that `machine` returns, or with the recorded ones in a replay.
 ///
-/// `query` must name the question and its arguments, and neither it nor the values may be secret.
-/// If a replay has no matching answer, the result is empty and the replay reports a difference.
+/// `description` must name the query and its arguments. Neither it nor the values may be secret. If
+/// a replay has no matching answer, the result is empty and the replay reports a difference.
+#[deprecated = "later:ask=query"]
 pub fn ask<T: ToString + FromStr>(
-    query: fmt::Arguments<'_>,
+    description: fmt::Arguments<'_>,
     machine: impl FnOnce() -> Vec<T>,
 ) -> Vec<T> {
     let played = TAPE.with_borrow_mut(|tape| match tape {
-        Tape::Playing(playback) => Some(playback.answer(query.to_string())),
+        Tape::Playing(playback) => Some(playback.answer(description.to_string())),
         Tape::Off | Tape::Recording(_) => None,
     });
     if let Some(values) = played {
@@ -77,26 +63,28 @@ pub fn ask<T: ToString + FromStr>(
     TAPE.with_borrow_mut(|tape| {
         if let Tape::Recording(answers) = tape {
             let values = values.iter().map(T::to_string).collect();
-            answers.push(Answer { query: query.to_string(), values });
+            answers.push(Answer { query: description.to_string(), values });
         }
     });
     values
 }
 
-/// Like [`ask`], for a query that has at most one value.
+/// Like [`query`], for a query that has at most one value.
+#[deprecated = "later:ask_one=query_one"]
 pub fn ask_one<T: ToString + FromStr>(
-    query: fmt::Arguments<'_>,
+    description: fmt::Arguments<'_>,
     machine: impl FnOnce() -> Option<T>,
 ) -> Option<T> {
-    ask(query, || machine().into_iter().collect()).pop()
+    ask(description, || machine().into_iter().collect()).pop()
 }
 
-/// Keeps this thread's answers from now on, until [`take`] collects them.
-pub(crate) fn record() {
+/// Records this thread's answers from now on. Call it before the core is built, because its
+/// constructor may make queries too.
+pub fn start_recording() {
     TAPE.set(Tape::Recording(Vec::new()));
 }
 
-/// The answers since the last call.
+/// Takes the answers that were recorded since the last call.
 pub(crate) fn take() -> Vec<Answer> {
     TAPE.with_borrow_mut(|tape| match tape {
         Tape::Recording(answers) => std::mem::take(answers),
@@ -115,19 +103,19 @@ pub(crate) fn stop() -> Option<Mismatch> {
     let Tape::Playing(Playback { mut answers, mismatch }) = TAPE.replace(Tape::Off) else {
         return None;
     };
-    mismatch.or_else(|| Some(Mismatch::NotAsked { recorded: answers.pop_front()?.query }))
+    mismatch.or_else(|| Some(Mismatch::NotQueried { recorded: answers.pop_front()?.query }))
 }
 
 impl Playback {
-    fn answer<T: FromStr>(&mut self, asked: String) -> Vec<T> {
+    fn answer<T: FromStr>(&mut self, query: String) -> Vec<T> {
         let mismatch = match self.answers.pop_front() {
-            None => Mismatch::Unrecorded { asked },
-            Some(answer) if answer.query != asked => {
-                Mismatch::Different { asked, recorded: answer.query }
+            None => Mismatch::Unrecorded { query },
+            Some(answer) if answer.query != query => {
+                Mismatch::Different { query, recorded: answer.query }
             }
             Some(answer) => match answer.values.iter().map(|value| value.parse()).collect() {
                 Ok(values) => return values,
-                Err(_) => Mismatch::Unreadable { asked },
+                Err(_) => Mismatch::Unreadable { query },
             },
         };
         self.mismatch.get_or_insert(mismatch);

@@ -1,4 +1,4 @@
-//! The thread that writes segments; it may hang as long as its disk does.
+//! The thread that writes segment files. It may block for as long as the disk does.
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -13,11 +13,12 @@ use std::time::{Duration, Instant};
 use super::format::MAGIC;
 use super::ring::Consumer;
 
-/// What an item in the ring begins with: how to write its entry, and how many
-/// records are lost with it if it cannot be written.
+/// The prefix of an item in the ring. It is not written to the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Tag {
+    /// Whether the entry starts a new segment file.
     pub(crate) new_segment: bool,
+    /// How many records count as lost if the entry cannot be written.
     pub(crate) records: u64,
 }
 
@@ -29,57 +30,57 @@ impl Tag {
         bytes
     }
 
-    /// The tag of an item and the entry behind it.
+    /// Splits an item into its tag and its entry.
     fn split(item: &[u8]) -> Option<(Self, &[u8])> {
-        let (how, rest) = item.split_first()?;
+        let (flag, rest) = item.split_first()?;
         let (records, entry) = rest.split_first_chunk()?;
-        Some((Self { new_segment: *how != 0, records: u64::from_le_bytes(*records) }, entry))
+        Some((Self { new_segment: *flag != 0, records: u64::from_le_bytes(*records) }, entry))
     }
 }
 
-/// Where segments go: a folder, or a test's own idea of a disk.
+/// Where segments are stored: a directory, or a simulated disk in tests.
 pub(crate) trait Storage: Send {
-    /// Opens the next segment, removing the oldest beyond the bound.
+    /// Opens a new segment, and removes the oldest ones beyond the limit.
     fn next(&mut self) -> io::Result<()>;
-    /// Appends to it.
+    /// Appends to the current segment.
     fn append(&mut self, bytes: &[u8]) -> io::Result<()>;
-    /// Makes durable what was appended.
+    /// Makes the appended bytes durable.
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// What both sides see.
+/// The state that the event loop and the writer thread share.
 #[derive(Debug, Default)]
-pub(crate) struct Shared {
-    /// The segment could not be written: the loop shall begin another.
+pub(crate) struct WriterStatus {
+    /// A write has failed, so the event loop must start a new segment.
     pub(crate) failed: AtomicBool,
-    /// Records that came while the segment could not be written.
+    /// The records that were discarded because their segment could not be written.
     pub(crate) unwritten: AtomicU64,
-    /// The loop is gone: write what is there, sync, end.
+    /// Requests that the thread write the remaining entries, sync, and exit.
     pub(crate) ending: AtomicBool,
-    /// The thread is through.
+    /// The thread has written and synced everything.
     pub(crate) ended: AtomicBool,
 }
 
-/// How often a segment that is written to is synced: a node that loses its
-/// power loses no more of its recording.
+/// How often new entries are synced. This bounds how much of a recording a power loss destroys.
 const SYNC_EVERY: Duration = Duration::from_secs(1);
 
-/// Writes what comes until the loop is gone.
-pub(crate) fn run(mut ring: Consumer, mut storage: Box<dyn Storage>, shared: &Arc<Shared>) {
+/// Writes the entries from the ring until [`WriterStatus::ending`] is set.
+pub(crate) fn run(mut ring: Consumer, mut storage: Box<dyn Storage>, status: &Arc<WriterStatus>) {
     let mut item = Vec::new();
     let mut broken = true;
     let mut unsynced: Option<Instant> = None;
     loop {
-        let ending = shared.ending.load(Ordering::Acquire);
+        // Read the flag before draining the ring, so that no earlier entry is missed.
+        let ending = status.ending.load(Ordering::Acquire);
         while ring.pop(&mut item) {
             let Some((tag, entry)) = Tag::split(&item) else { continue };
             let written = write_entry(tag, entry, &mut *storage, &mut broken);
             if !matches!(written, Ok(true)) {
-                shared.unwritten.fetch_add(tag.records, Ordering::AcqRel);
+                status.unwritten.fetch_add(tag.records, Ordering::AcqRel);
             }
             if let Err(error) = written {
                 broken = true;
-                shared.failed.store(true, Ordering::Release);
+                status.failed.store(true, Ordering::Release);
                 tracing::warn!("The flight recorder cannot write: {error}");
             }
             unsynced.get_or_insert_with(Instant::now);
@@ -87,11 +88,11 @@ pub(crate) fn run(mut ring: Consumer, mut storage: Box<dyn Storage>, shared: &Ar
         let due = unsynced.is_some_and(|since| ending || since.elapsed() >= SYNC_EVERY);
         if due {
             unsynced = None;
-            // What a sync cannot write is not lost from the file that others read.
+            // A failed sync is ignored, because readers still get the data from the page cache.
             let _ = storage.sync();
         }
         if ending {
-            shared.ended.store(true, Ordering::Release);
+            status.ended.store(true, Ordering::Release);
             return;
         }
         if ring.is_empty() {
@@ -101,8 +102,8 @@ pub(crate) fn run(mut ring: Consumer, mut storage: Box<dyn Storage>, shared: &Ar
     }
 }
 
-/// Whether the entry was written: after an error everything is left out until
-/// the next segment begins.
+/// Returns whether the entry was written. After an error, all entries are discarded until the next
+/// segment starts.
 fn write_entry(
     tag: Tag,
     entry: &[u8],
@@ -117,22 +118,22 @@ fn write_entry(
     if *broken { Ok(false) } else { storage.append(entry).map(|()| true) }
 }
 
-/// A folder with a bounded number of segments, the oldest removed first. Their
-/// numbers go on over the lives of the daemon.
-pub(crate) struct Folder {
+/// A directory with a bounded number of segments, of which the oldest are removed first. The
+/// numbers in the file names continue across restarts of the daemon.
+pub(crate) struct SegmentDirectory {
     path: PathBuf,
     keep: usize,
     next: u64,
     file: Option<File>,
-    /// Bytes of whole entries in it.
-    whole: u64,
+    /// The length of the complete entries in `file`.
+    valid_len: u64,
 }
 
 const SUFFIX: &str = ".flr";
 
-impl Folder {
+impl SegmentDirectory {
     pub(crate) fn new(path: &Path, keep: usize) -> Self {
-        Self { path: path.into(), keep: keep.max(1), next: 0, file: None, whole: 0 }
+        Self { path: path.into(), keep: keep.max(1), next: 0, file: None, valid_len: 0 }
     }
 }
 
@@ -142,8 +143,8 @@ pub(crate) fn segment_numbers(path: &Path) -> io::Result<BTreeSet<u64>> {
     Ok(entries.iter().filter_map(|entry| segment_number(entry.file_name().to_str()?)).collect())
 }
 
-/// The number in a name that [`segment_name`] gives; no recorder gets as far as
-/// half of the numbers.
+/// Parses a name from [`segment_name`]. Numbers in the upper half of the range are rejected: no
+/// recorder gets that far, and the next number could overflow.
 fn segment_number(name: &str) -> Option<u64> {
     let number = name.strip_prefix("segment-")?.strip_suffix(SUFFIX)?.parse().ok()?;
     (number <= u64::MAX / 2 && segment_name(number) == name).then_some(number)
@@ -154,7 +155,7 @@ pub(crate) fn segment_name(number: u64) -> String {
     format!("segment-{number:08}{SUFFIX}")
 }
 
-impl Storage for Folder {
+impl Storage for SegmentDirectory {
     fn next(&mut self) -> io::Result<()> {
         self.sync()?;
         self.file = None;
@@ -162,7 +163,7 @@ impl Storage for Folder {
             DirBuilder::new().recursive(true).mode(0o700).create(&self.path)?;
         }
         let numbers = segment_numbers(&self.path)?;
-        // What only has such a name is not ours to remove.
+        // Remove only regular files. Anything else with such a name was not written by a recorder.
         let files = numbers.iter().map(|number| self.path.join(segment_name(*number)));
         let plain = |file: &PathBuf| fs::symlink_metadata(file).is_ok_and(|found| found.is_file());
         let files: Vec<PathBuf> = files.filter(plain).collect();
@@ -175,18 +176,18 @@ impl Storage for Folder {
         let mut options = OpenOptions::new();
         options.append(true).create_new(true).mode(0o600).custom_flags(libc::O_NOFOLLOW);
         self.file = Some(options.open(self.path.join(segment_name(number)))?);
-        (self.next, self.whole) = (number + 1, 0);
+        (self.next, self.valid_len) = (number + 1, 0);
         Ok(())
     }
 
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         let file = self.file.as_mut().ok_or(io::ErrorKind::NotConnected)?;
         if let Err(error) = file.write_all(bytes) {
-            // Half an entry would look like damage; what stands before it is good.
-            let _ = file.set_len(self.whole);
+            // Remove the partial entry, which a reader would report as damage.
+            let _ = file.set_len(self.valid_len);
             return Err(error);
         }
-        self.whole += bytes.len() as u64;
+        self.valid_len += bytes.len() as u64;
         Ok(())
     }
 
@@ -198,11 +199,10 @@ impl Storage for Folder {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::Scratch;
 
     #[test]
     fn foreign_things_in_the_folder_stop_no_recording() {
-        let scratch = Scratch::new("recorder-foreign");
+        let scratch = tempfile::tempdir().unwrap();
         let path = scratch.path();
         let files = [
             "segment-18446744073709551615.flr",
@@ -218,10 +218,10 @@ mod tests {
         }
         fs::create_dir(path.join("segment-00000003.flr")).unwrap();
         std::os::unix::fs::symlink("notes", path.join("segment-00000004.flr")).unwrap();
-        let mut folder = Folder::new(path, 2);
+        let mut directory = SegmentDirectory::new(path, 2);
         for _ in 0..5 {
-            folder.next().unwrap();
-            folder.append(MAGIC).unwrap();
+            directory.next().unwrap();
+            directory.append(MAGIC).unwrap();
         }
         let whole = |number: &u64| {
             fs::read(path.join(segment_name(*number))).is_ok_and(|bytes| bytes == MAGIC)

@@ -1,21 +1,21 @@
-//! The fuzz corpus of recordings and seeded mutations of it, through the reader.
+//! Reads and replays the fuzz corpus of recordings, and seeded mutations of it.
 
 use std::path::Path;
 
-use host::recorder::format::Entries;
-use host::replay::{describe, replay};
 use sansio::Rng;
 
-use crate::tester::Tester;
+use super::tests::QueryingCore;
+use super::{describe, replay};
+use crate::format::Entries;
 
 const MUTATIONS: usize = 2000;
 
-/// Reads as far as it goes; `true` if there was no damage.
+/// Reads and describes all entries. Returns whether the segment is undamaged.
 fn read(bytes: &[u8]) -> bool {
     let Ok(entries) = Entries::of(bytes) else { return false };
     let mut damaged = false;
     for entry in entries {
-        assert!(!damaged, "damage is the last word");
+        assert!(!damaged, "no entry follows damage");
         match entry {
             Ok(entry) => assert!(!describe(&entry).is_empty()),
             Err(damage) => {
@@ -60,10 +60,11 @@ fn recordings_are_read_without_trust() {
 
 #[test]
 fn recordings_are_replayed_without_trust() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz/corpus/recording");
-    for entry in std::fs::read_dir(folder).unwrap() {
+    let directory =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz/corpus/recording");
+    for entry in std::fs::read_dir(directory).unwrap() {
         let file = entry.unwrap().path();
-        let make = |_, _: &[u8]| Err::<Tester, _>("as wanted".to_string());
+        let make = |_, _: &[u8]| Err::<QueryingCore, _>("no core in this test".into());
         let report = replay(std::slice::from_ref(&file), make, |_| {});
         assert!(report.is_same() && !report.missing.is_empty(), "{}: {report:?}", file.display());
     }

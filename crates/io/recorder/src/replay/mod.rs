@@ -1,91 +1,96 @@
-//! Replay: the same core, the same inputs, the same times, without the world.
+//! Replays a recording: runs a core on the recorded inputs and times, without any I/O.
 //!
-//! Segments are played in their order. A core comes from the process's start
-//! (made again from the header's setup) or from a snapshot; where neither is
-//! to be had, or inputs are missing, replay says so and goes on at the next
-//! segment that has one. After each record the digest of the outputs is
-//! compared with the recorded one, and at each snapshot the core's own with it.
-//! The wording of log lines is not compared. The core's queries to the machine
-//! are answered from the recording; see [`crate::tape`].
+//! Segments are played in order. The core is built from the header's setup at the start of a
+//! process, or else from a snapshot. If neither is available, or inputs are missing, the replay
+//! reports a gap and resumes at the next segment that can provide a core.
+//!
+//! After each record, the digest of the outputs is compared with the recorded one, and at each
+//! snapshot the core's state is compared. The wording of log lines is not compared. The core's
+//! queries to the machine are answered from the recording; see [`crate::tape`].
 
+#[cfg(test)]
+mod corpus;
 mod read;
 mod show;
 #[cfg(test)]
 mod tests;
 
+use std::error::Error;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
 use sansio::edge::Daemon;
 use sansio::{Elided, Mono, Now, Wall};
 
-use crate::format::{self, Answer, Header, Kind, Time};
-use crate::{CONTINUED, Digest, INPUT_LIMIT_DEFAULT, INPUT_LIMIT_VARIABLE, PANICKED};
+use crate::format::{self, Answer, CONTINUED, Header, Kind, PANICKED, Time};
 use crate::tape::{self, Mismatch};
+use crate::{Digest, INPUT_LIMIT_DEFAULT, INPUT_LIMIT_VARIABLE};
 
 pub use read::{ReadError, Segment, read, segments};
 pub use show::{describe, show_time};
 
-/// What replay did and found.
+/// The counts and findings of a replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// Inputs given to a core.
+    /// Inputs that a core handled.
     pub inputs: u64,
-    /// Readable inputs that had no core, because of an earlier difference or gap.
+    /// Valid inputs that were not replayed, because of an earlier difference or gap.
     pub skipped: u64,
-    /// Deadlines handled by it.
+    /// Deadlines that a core handled.
     pub deadlines: u64,
-    /// Outputs that it produced.
+    /// Outputs that a core produced.
     pub outputs: u64,
     /// Records whose outputs were compared and found equal.
     pub verified: u64,
-    /// Snapshots that were equal to the core's own.
+    /// Snapshots that matched the state of the replayed core.
     pub snapshots_verified: u64,
     /// Inputs in which the core received placeholders instead of values that may be secret.
     pub redacted: u64,
-    /// Where the core did something else than recorded.
+    /// Where the core behaved differently from the recording.
     pub differences: Vec<String>,
-    /// What could not be replayed, and why.
+    /// The parts that could not be replayed, each with the reason.
+    #[deprecated = "later:missing=gaps"]
     pub missing: Vec<String>,
 }
 
 impl Report {
-    /// Whether everything replayed was as recorded.
+    /// Whether everything that could be replayed matched the recording.
     pub fn is_same(&self) -> bool {
         self.differences.is_empty()
     }
 }
 
-/// What happens during a replay, for whoever prints it.
+/// The progress of a replay, for the caller to print.
 #[derive(Debug)]
 pub enum Step<'a, O> {
-    /// A record is played.
+    /// An entry is about to be played.
     Record(&'a Kind),
-    /// The core wants something done.
+    /// The core produced an output.
     Output(&'a O),
-    /// Replay has something to say: a difference, or what it cannot do.
+    /// A difference or a gap was found.
     Note(&'a str),
 }
 
-/// Plays segments (see [`segments`]). `make` makes the core of a process start
-/// from the time and the setup in the header.
+/// Replays the segments at `paths` (see [`segments`]).
+///
+/// At the start of a process, `build` builds the core from the time and the setup in the header.
 pub fn replay<D: Daemon>(
     paths: &[PathBuf],
-    make: impl Fn(Now, &[u8]) -> Result<D, String>,
-    mut tell: impl FnMut(Step<'_, D::Output>),
+    build: impl Fn(Now, &[u8]) -> Result<D, Box<dyn Error>>,
+    mut on_step: impl FnMut(Step<'_, D::Output>),
 ) -> Report {
     let mut player = Player {
         core: None,
-        pending: Pending::None,
-        life: None,
+        pending: PendingOutputs::None,
+        expected_segment: None,
         digests_omit_log_text: false,
         first_redacted: None,
         report: Report::default(),
     };
     for path in paths {
         match read(path) {
-            Ok(segment) => player.play(&segment, &make, &mut tell),
-            Err(why) => player.miss(&format!("{}: {why}", path.display()), &mut tell),
+            Ok(segment) => player.play(&segment, &build, &mut on_step),
+            Err(why) => player.report_gap(&format!("{}: {why}", path.display()), &mut on_step),
         }
     }
     tape::stop();
@@ -94,9 +99,9 @@ pub fn replay<D: Daemon>(
 
 struct Player<D: Daemon> {
     core: Option<D>,
-    pending: Pending,
-    /// The life that the core is in, when the next segment can go on with it.
-    life: Option<Life>,
+    pending: PendingOutputs,
+    /// The segment that may continue with the current core, if the last one ended cleanly.
+    expected_segment: Option<SegmentId>,
     /// From the header of the current segment.
     digests_omit_log_text: bool,
     /// The first record in which this core received a placeholder.
@@ -104,16 +109,16 @@ struct Player<D: Daemon> {
     report: Report,
 }
 
-/// A process, and the segment of it that comes next.
+/// Identifies a segment by its process and its number.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Life {
+struct SegmentId {
     pid: u32,
     started_wall: u64,
-    next: u64,
+    number: u64,
 }
 
-/// Outputs of the last record, not compared yet.
-enum Pending {
+/// The outputs of the last record, until they are compared.
+enum PendingOutputs {
     None,
     Outputs { number: u64, digest: Digest, mismatch: Option<Mismatch> },
 }
@@ -122,47 +127,51 @@ impl<D: Daemon> Player<D> {
     fn play(
         &mut self,
         segment: &Segment,
-        make: &impl Fn(Now, &[u8]) -> Result<D, String>,
-        tell: &mut impl FnMut(Step<'_, D::Output>),
+        build: &impl Fn(Now, &[u8]) -> Result<D, Box<dyn Error>>,
+        on_step: &mut impl FnMut(Step<'_, D::Output>),
     ) {
         let name = segment.path.display().to_string();
         let header = &segment.header;
         self.digests_omit_log_text = header.digests_omit_log_text;
         tape::play(answers(segment.entries.first()));
-        self.begin(&name, header, make, tell);
+        self.enter_segment(&name, header, build, on_step);
         let next = header.segment.saturating_add(1);
-        let life = Life { pid: header.pid, started_wall: header.started_wall, next };
+        let next = SegmentId { pid: header.pid, started_wall: header.started_wall, number: next };
         for (index, entry) in segment.entries.iter().enumerate() {
-            tell(Step::Record(entry));
+            on_step(Step::Record(entry));
             tape::play(answers(segment.entries.get(index + 1)));
-            self.entry(entry, &name, tell);
+            self.entry(entry, &name, on_step);
             let continues = matches!(entry, Kind::End(end) if end.why == CONTINUED);
-            self.life = continues.then_some(life);
+            self.expected_segment = continues.then_some(next);
         }
         if let Some(damage) = &segment.damage {
-            self.lose_core(
+            self.abandon_core(
                 &format!("{name}: {damage}; the rest of the segment cannot be replayed"),
-                tell,
+                on_step,
             );
         }
     }
 
-    /// Goes on with the core of the segment before, or gets another one.
-    fn begin(
+    /// Keeps the core if this segment directly follows the previous one. Otherwise builds a new
+    /// core, or leaves that to the segment's snapshot.
+    fn enter_segment(
         &mut self,
         name: &str,
         header: &Header,
-        make: &impl Fn(Now, &[u8]) -> Result<D, String>,
-        tell: &mut impl FnMut(Step<'_, D::Output>),
+        build: &impl Fn(Now, &[u8]) -> Result<D, Box<dyn Error>>,
+        on_step: &mut impl FnMut(Step<'_, D::Output>),
     ) {
-        let before =
-            Life { pid: header.pid, started_wall: header.started_wall, next: header.segment };
-        let follows = self.life.take() == Some(before) && !header.after_loss;
+        let this = SegmentId {
+            pid: header.pid,
+            started_wall: header.started_wall,
+            number: header.segment,
+        };
+        let follows = self.expected_segment.take() == Some(this) && !header.after_loss;
         if follows && self.core.is_some() {
             return;
         }
         self.core = None;
-        self.pending = Pending::None;
+        self.pending = PendingOutputs::None;
         self.first_redacted = None;
         if header.segment > 0 {
             if !header.has_snapshot {
@@ -173,68 +182,80 @@ impl<D: Daemon> Player<D> {
                     }
                     (false, why) => format!("its snapshot is missing: {why}"),
                 };
-                self.miss(&format!("{name} cannot be replayed: {reason}"), tell);
+                self.report_gap(&format!("{name} cannot be replayed: {reason}"), on_step);
             }
             return;
         }
         let now = now(header.at);
-        match make(now, &header.setup) {
+        match build(now, &header.setup) {
             Ok(core) => {
                 self.core = Some(core);
-                self.collect(0, tell);
+                self.drain_outputs(0, on_step);
             }
             Err(why) => {
-                self.miss(
+                self.report_gap(
                     &format!("{name}: cannot create the core from the recorded setup: {why}"),
-                    tell,
+                    on_step,
                 );
             }
         }
     }
 
-    fn entry(&mut self, entry: &Kind, name: &str, tell: &mut impl FnMut(Step<'_, D::Output>)) {
+    fn entry(&mut self, entry: &Kind, name: &str, on_step: &mut impl FnMut(Step<'_, D::Output>)) {
         match entry {
-            Kind::Header(_) => self.lose_core(&format!("{name} has a second header"), tell),
-            Kind::Snapshot(snapshot) => self.snapshot(&snapshot.state, name, tell),
+            Kind::Header(_) => self.abandon_core(&format!("{name} has a second header"), on_step),
+            Kind::Snapshot(snapshot) => self.snapshot(&snapshot.state, name, on_step),
             Kind::Input(input) => {
-                self.settle(tell);
-                self.input(input, tell);
+                self.expect_no_outputs(on_step);
+                self.input(input, on_step);
             }
             Kind::Deadline(deadline) => {
-                self.settle(tell);
-                self.deadline(deadline, tell);
+                self.expect_no_outputs(on_step);
+                self.deadline(deadline, on_step);
             }
-            Kind::Outputs(outputs) => self.outputs(outputs, tell),
+            Kind::Outputs(outputs) => self.outputs(outputs, on_step),
             Kind::Dropped(dropped) => {
-                self.miss(
+                self.report_gap(
                     &format!("{} records before this segment were lost", dropped.count),
-                    tell,
+                    on_step,
                 );
             }
-            Kind::End(end) if end.why == PANICKED => self.pending = Pending::None,
-            Kind::End(_) => self.settle(tell),
+            // The daemon did not get to record the outputs of its last input.
+            Kind::End(end) if end.why == PANICKED => self.pending = PendingOutputs::None,
+            Kind::End(_) => self.expect_no_outputs(on_step),
         }
     }
 
-    fn snapshot(&mut self, state: &[u8], name: &str, tell: &mut impl FnMut(Step<'_, D::Output>)) {
+    /// Compares a snapshot with the core's state, or builds the core from it if there is none.
+    fn snapshot(
+        &mut self,
+        state: &[u8],
+        name: &str,
+        on_step: &mut impl FnMut(Step<'_, D::Output>),
+    ) {
         let Some(core) = &self.core else {
             match D::resume(state) {
                 Ok(core) => self.core = Some(core),
-                Err(why) => self.miss(&format!("{name}: its snapshot cannot be read: {why}"), tell),
+                Err(why) => {
+                    self.report_gap(
+                        &format!("{name}: its snapshot cannot be read: {why}"),
+                        on_step,
+                    );
+                }
             }
             return;
         };
         if core.snapshot().as_deref() == Some(state) {
             self.report.snapshots_verified += 1;
         } else {
-            self.differ(
+            self.report_difference(
                 &format!("{name}: the core's state differs from the recorded snapshot"),
-                tell,
+                on_step,
             );
         }
     }
 
-    fn input(&mut self, input: &format::Input, tell: &mut impl FnMut(Step<'_, D::Output>)) {
+    fn input(&mut self, input: &format::Input, on_step: &mut impl FnMut(Step<'_, D::Output>)) {
         let elided = input.elided.map(|e| Elided { len: e.len, hash: e.hash });
         let Some(core) = &mut self.core else {
             self.report.skipped += u64::from(D::restore(&input.kind, &input.body, elided).is_ok());
@@ -245,7 +266,7 @@ impl<D: Daemon> Player<D> {
             Err(why) => {
                 let (number, kind, hint) = (input.number, &input.kind, size_hint(elided));
                 let text = format!("record {number} ({kind}) cannot be replayed: {why}{hint}");
-                return self.lose_core(&text, tell);
+                return self.abandon_core(&text, on_step);
             }
         };
         if input.redacted {
@@ -254,62 +275,74 @@ impl<D: Daemon> Player<D> {
         }
         let handled = catch_unwind(AssertUnwindSafe(|| core.handle(now(input.at), restored)));
         self.report.inputs += 1;
-        self.after(handled.is_ok(), input.number, tell);
+        self.finish_record(handled.is_ok(), input.number, on_step);
     }
 
     fn deadline(
         &mut self,
         deadline: &format::Deadline,
-        tell: &mut impl FnMut(Step<'_, D::Output>),
+        on_step: &mut impl FnMut(Step<'_, D::Output>),
     ) {
         let Some(core) = &mut self.core else { return };
         let (number, due) = (deadline.number, core.poll_timeout());
         if due != Some(Mono(deadline.due)) {
-            let wanted = due.map_or("none".to_string(), |due| due.to_string());
+            let replayed = due.map_or("none".to_string(), |due| due.to_string());
             let text = format!(
                 "record {number}: the recorded deadline is {}, but the replayed deadline is \
-                 {wanted}",
+                 {replayed}",
                 Mono(deadline.due)
             );
-            return self.differ(&text, tell);
+            return self.report_difference(&text, on_step);
         }
         let handled = catch_unwind(AssertUnwindSafe(|| core.handle_timeout(now(deadline.at))));
         self.report.deadlines += 1;
-        self.after(handled.is_ok(), number, tell);
+        self.finish_record(handled.is_ok(), number, on_step);
     }
 
-    fn after(&mut self, handled: bool, number: u64, tell: &mut impl FnMut(Step<'_, D::Output>)) {
+    /// Completes record `number`. `handled` is false if the core panicked.
+    fn finish_record(
+        &mut self,
+        handled: bool,
+        number: u64,
+        on_step: &mut impl FnMut(Step<'_, D::Output>),
+    ) {
         if handled {
-            return self.collect(number, tell);
+            return self.drain_outputs(number, on_step);
         }
         match tape::stop() {
-            Some(mismatch) => self.differ(&format!("record {number}: {mismatch}"), tell),
-            None => self.lose_core(&format!("record {number}: the core panicked"), tell),
+            Some(mismatch) => {
+                self.report_difference(&format!("record {number}: {mismatch}"), on_step);
+            }
+            None => self.abandon_core(&format!("record {number}: the core panicked"), on_step),
         }
     }
 
     /// Drains the core and keeps the digest for comparison.
-    fn collect(&mut self, number: u64, tell: &mut impl FnMut(Step<'_, D::Output>)) {
+    fn drain_outputs(&mut self, number: u64, on_step: &mut impl FnMut(Step<'_, D::Output>)) {
         let Some(core) = &mut self.core else { return };
         let mut digest = Digest::default();
         while let Some(output) = core.poll_output() {
             digest.add_from(core, &output);
-            tell(Step::Output(&output));
+            on_step(Step::Output(&output));
         }
         self.report.outputs += digest.count;
         // A mismatch counts only when the recording continues. A daemon that was killed did not
         // write the answers of its last input.
-        self.pending = Pending::Outputs { number, digest, mismatch: tape::stop() };
+        self.pending = PendingOutputs::Outputs { number, digest, mismatch: tape::stop() };
     }
 
-    fn outputs(&mut self, outputs: &format::Outputs, tell: &mut impl FnMut(Step<'_, D::Output>)) {
-        let Pending::Outputs { number, digest, mismatch } =
-            std::mem::replace(&mut self.pending, Pending::None)
+    fn outputs(
+        &mut self,
+        outputs: &format::Outputs,
+        on_step: &mut impl FnMut(Step<'_, D::Output>),
+    ) {
+        let PendingOutputs::Outputs { number, digest, mismatch } =
+            std::mem::replace(&mut self.pending, PendingOutputs::None)
         else {
             return;
         };
         if let Some(mismatch) = mismatch {
-            return self.differ(&format!("record {number}: {mismatch}"), tell);
+            return self.report_difference(&format!("record {number}: {mismatch}"), on_step);
         }
         if (digest.count, digest.hash) == (outputs.count, outputs.digest) {
             self.report.verified += 1;
@@ -328,17 +361,18 @@ impl<D: Daemon> Player<D> {
         } else {
             format!("record {number}: {count} outputs, but the recording has {recorded}")
         };
-        self.differ(&text, tell);
+        self.report_difference(&text, on_step);
     }
 
-    /// The next record comes without outputs in between: there were none.
-    fn settle(&mut self, tell: &mut impl FnMut(Step<'_, D::Output>)) {
+    /// Checks that the last record had no outputs, unless they have been compared already. The
+    /// recorder omits an empty `Outputs` entry.
+    fn expect_no_outputs(&mut self, on_step: &mut impl FnMut(Step<'_, D::Output>)) {
         let none = format::Outputs { digest: Digest::default().hash, ..format::Outputs::default() };
-        self.outputs(&none, tell);
+        self.outputs(&none, on_step);
     }
 
-    /// After a difference nothing that follows means anything.
-    fn differ(&mut self, text: &str, tell: &mut impl FnMut(Step<'_, D::Output>)) {
+    /// Reports a difference and drops the core, whose state no longer matches the recording.
+    fn report_difference(&mut self, text: &str, on_step: &mut impl FnMut(Step<'_, D::Output>)) {
         let text = match self.first_redacted {
             Some(number) => format!(
                 "{text}; this may be caused by the placeholders for secrets, first in record \
@@ -346,25 +380,25 @@ impl<D: Daemon> Player<D> {
             ),
             None => text.to_string(),
         };
-        tell(Step::Note(&text));
+        on_step(Step::Note(&text));
         self.report.differences.push(text);
         self.core = None;
-        self.pending = Pending::None;
+        self.pending = PendingOutputs::None;
     }
 
-    fn lose_core(&mut self, text: &str, tell: &mut impl FnMut(Step<'_, D::Output>)) {
+    fn abandon_core(&mut self, text: &str, on_step: &mut impl FnMut(Step<'_, D::Output>)) {
         self.core = None;
-        self.pending = Pending::None;
-        self.miss(text, tell);
+        self.pending = PendingOutputs::None;
+        self.report_gap(text, on_step);
     }
 
-    fn miss(&mut self, text: &str, tell: &mut impl FnMut(Step<'_, D::Output>)) {
-        tell(Step::Note(text));
+    fn report_gap(&mut self, text: &str, on_step: &mut impl FnMut(Step<'_, D::Output>)) {
+        on_step(Step::Note(text));
         self.report.missing.push(text.to_string());
     }
 }
 
-/// The answers for a record, which are in the entry that follows it.
+/// The machine's answers during a record. They are stored in the entry that follows it.
 fn answers(following: Option<&Kind>) -> &[Answer] {
     match following {
         Some(Kind::Outputs(outputs)) => &outputs.answers,

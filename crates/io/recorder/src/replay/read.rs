@@ -1,65 +1,40 @@
 //! Reading recordings from disk.
 
-use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use crate::format::{Damage, Entries, Header, Kind};
-use crate::{segment_name, segment_numbers};
+use crate::format::{Damage, DamageCause, Entries, Header, Kind, MAGIC};
+use crate::writer::{segment_name, segment_numbers};
 
-/// A segment larger than this is none of ours.
-const SEGMENT_MAX: u64 = 1 << 30;
+/// No recorder writes a larger segment.
+const MAX_SEGMENT_BYTES: u64 = 1 << 30;
 
-/// A segment as far as it can be read.
+/// The readable part of a segment file.
 #[derive(Clone, Debug)]
 pub struct Segment {
-    /// Its file.
     pub path: PathBuf,
-    /// Who recorded it.
     pub header: Header,
-    /// What follows the header.
+    /// The entries after the header.
     pub entries: Vec<Kind>,
-    /// Where reading had to stop before the end, and why.
+    /// Where and why reading stopped, if that was before the end of the file.
     pub damage: Option<Damage>,
 }
 
-/// Why a file is no segment.
-#[derive(Debug)]
+/// Why a file cannot be read as a segment.
+#[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// The system refused.
-    System(io::Error),
-    /// It is not in the format.
-    Damage(Damage),
-    /// It is larger than any segment.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    /// The magic number or the header is invalid.
+    #[error(transparent)]
+    Damage(#[from] Damage),
+    #[error("the file is too large for a segment ({0} bytes)")]
     TooLong(u64),
 }
 
-impl fmt::Display for ReadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::System(error) => write!(f, "{error}"),
-            Self::Damage(damage) => write!(f, "{damage}"),
-            Self::TooLong(len) => write!(f, "the file is too large for a segment ({len} bytes)"),
-        }
-    }
-}
-
-impl std::error::Error for ReadError {}
-
-impl From<io::Error> for ReadError {
-    fn from(error: io::Error) -> Self {
-        Self::System(error)
-    }
-}
-
-impl From<Damage> for ReadError {
-    fn from(damage: Damage) -> Self {
-        Self::Damage(damage)
-    }
-}
-
-/// The segments of a recorder's folder, oldest first; a file is itself.
+/// Lists the segments in a recording directory, oldest first. If `path` is a file, it is the only
+/// segment.
 pub fn segments(path: &Path) -> io::Result<Vec<PathBuf>> {
     if !fs::metadata(path)?.is_dir() {
         return Ok(vec![path.into()]);
@@ -68,27 +43,26 @@ pub fn segments(path: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(numbers.into_iter().map(|number| path.join(segment_name(number))).collect())
 }
 
-/// Reads a segment. Damage behind the header is no error: what stands before
-/// it is good, and often what one wants to see.
+/// Reads a segment. Damage after the header is not an error, because the entries before it are
+/// valid and often the interesting ones.
 pub fn read(path: &Path) -> Result<Segment, ReadError> {
     if !fs::metadata(path)?.is_file() {
-        // Opening a pipe would wait for whoever writes to it.
+        // Opening a FIFO would block until it has a writer.
         return Err(io::Error::new(io::ErrorKind::InvalidInput, "not a regular file").into());
     }
     let mut bytes = Vec::new();
     let file = File::open(path)?;
     let len = file.metadata()?.len();
-    if len > SEGMENT_MAX {
+    if len > MAX_SEGMENT_BYTES {
         return Err(ReadError::TooLong(len));
     }
-    file.take(SEGMENT_MAX).read_to_end(&mut bytes)?;
+    file.take(MAX_SEGMENT_BYTES).read_to_end(&mut bytes)?;
     let mut entries = Entries::of(&bytes)?;
     let header = match entries.next() {
         Some(Ok(Kind::Header(header))) => header,
         Some(Err(damage)) => return Err(damage.into()),
         Some(Ok(_)) | None => {
-            let what = "the first entry is not a header".to_string();
-            return Err(Damage { at: crate::format::MAGIC.len(), what }.into());
+            return Err(Damage { at: MAGIC.len(), cause: DamageCause::MissingHeader }.into());
         }
     };
     let mut segment = Segment { path: path.into(), header, entries: Vec::new(), damage: None };

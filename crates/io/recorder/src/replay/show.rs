@@ -1,15 +1,14 @@
-//! Records in words.
+//! Formats the entries of a recording for people.
 
-use sansio::edge::{self, FileFound, Input};
-use sansio::{Mono, Wall};
-
-use crate::clock::Civil;
 use crate::format::{Answer, Kind, Time};
+use pcmk_types::time::{self, Here, month_abbreviation};
+use sansio::Mono;
+use sansio::edge::{self, FileFound, Input};
 
-/// Bytes that are shown of a payload.
+/// How many bytes of a payload are shown.
 const BYTES_SHOWN: usize = 32;
 
-/// One line without its time: what the record says.
+/// Describes an entry in one line, without its time.
 pub fn describe(entry: &Kind) -> String {
     match entry {
         Kind::Header(header) => format!("segment of {} on {}", header.daemon, header.host),
@@ -38,8 +37,9 @@ pub fn describe(entry: &Kind) -> String {
     }
 }
 
-/// `Nov 21 09:00:00.123 12.034s`: the wall clock as the daemon saw it, and its
-/// monotonic one; blank for records without a time.
+/// Formats an entry's time as `Nov 21 09:00:00.123 12.034s`: the daemon's local time and its
+/// monotonic clock. The result is blank for an entry without a time.
+#[deprecated = "later:show_time=format_time"]
 pub fn show_time(entry: &Kind) -> String {
     let at = match entry {
         Kind::Input(input) => input.at,
@@ -47,17 +47,21 @@ pub fn show_time(entry: &Kind) -> String {
         Kind::Header(header) => header.at,
         Kind::Snapshot(_) | Kind::Outputs(_) | Kind::Dropped(_) | Kind::End(_) => None,
     };
-    at.map_or_else(|| " ".repeat(19), clock_face)
+    at.map_or_else(|| " ".repeat(19), format_clocks)
 }
 
-fn clock_face(at: Time) -> String {
-    let Civil { month, day, hour, minute, second, millisecond } =
-        Civil::at(Wall(at.wall), at.utc_offset_s);
+fn format_clocks(at: Time) -> String {
+    const NANOS: i64 = 1_000_000_000;
+    let epoch_s = at.wall.div_euclid(NANOS);
+    let local = time::Time::at(Here { epoch_s, utc_offset_s: at.utc_offset_s });
+    let ((_, month, day), (hour, minute, second)) = (local.gregorian(), local.time_of_day());
+    let (month, millisecond) = (month_abbreviation(month), at.wall.rem_euclid(NANOS) / 1_000_000);
     let mono = Mono(at.mono);
     format!("{month} {day:02} {hour:02}:{minute:02}:{second:02}.{millisecond:03} {mono}")
 }
 
-/// The usual kinds in their own words; what only the core understands by length.
+/// Describes an input in the common encoding of [`edge::record`]. For a core's own encoding, only
+/// the length is shown.
 fn body(kind: &str, bytes: &[u8]) -> String {
     let Ok(input) = edge::restore(kind, bytes, |outcome| Ok(outcome.to_vec())) else {
         return format!("{} bytes", bytes.len());
@@ -97,8 +101,8 @@ fn body(kind: &str, bytes: &[u8]) -> String {
         Input::ConfigRead(Ok(bytes)) => preview(&bytes),
         Input::ConfigRead(Err(why)) => why,
         Input::Counters(counters) => {
-            let words = counters.iter().map(|(name, count)| format!("{name} {count}"));
-            words.collect::<Vec<_>>().join(", ")
+            let parts = counters.iter().map(|(name, count)| format!("{name} {count}"));
+            parts.collect::<Vec<_>>().join(", ")
         }
         Input::Named { conn, process } => format!("{} is {process}", conn.0),
         Input::Machine(machine) => format!("{machine:?}"),
@@ -112,12 +116,12 @@ fn body(kind: &str, bytes: &[u8]) -> String {
 }
 
 fn files(found: &[FileFound]) -> String {
-    let words = found.iter().map(|found| match found {
+    let parts = found.iter().map(|found| match found {
         FileFound::Listed(files) => format!("{} files", files.len()),
         FileFound::Content(None) => "no file".to_string(),
         FileFound::Content(Some(bytes)) => preview(bytes),
     });
-    words.collect::<Vec<_>>().join(", ")
+    parts.collect::<Vec<_>>().join(", ")
 }
 
 fn preview(bytes: &[u8]) -> String {

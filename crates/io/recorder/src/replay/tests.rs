@@ -8,17 +8,16 @@ use sansio::edge::{self, Input, Output};
 use sansio::{Core, NoJob, Record, RecordError, Recorded, Secrets};
 
 use super::*;
-use crate::{Config, Folder, Recorder};
-use crate::testing::Scratch;
+use crate::{Config, Recorder};
 
 thread_local! {
     static MACHINE_CALLS: Cell<u8> = const { Cell::new(0) };
 }
 
 /// Queries the machine when it is built and at each input, and outputs the answer.
-struct Asking(Option<Output<NoJob>>);
+pub(super) struct QueryingCore(Option<Output<NoJob>>);
 
-impl Asking {
+impl QueryingCore {
     fn new() -> Self {
         let answer = tape::ask_one(format_args!("calls"), || {
             MACHINE_CALLS.set(MACHINE_CALLS.get() + 1);
@@ -28,7 +27,7 @@ impl Asking {
     }
 }
 
-impl Core for Asking {
+impl Core for QueryingCore {
     type Input = Input<NoJob>;
     type Output = Output<NoJob>;
 
@@ -47,7 +46,7 @@ impl Core for Asking {
     }
 }
 
-impl Recorded for Asking {
+impl Recorded for QueryingCore {
     fn redact(input: &Self::Input, _: &mut Secrets) -> Record {
         edge::record(input, |never| match *never {})
     }
@@ -61,18 +60,18 @@ impl Recorded for Asking {
     }
 }
 
-impl Daemon for Asking {
+impl Daemon for QueryingCore {
     type Jobs = NoJob;
 }
 
 /// Records a start and two inputs, lets `edit` change the entries, and replays them.
-fn replay_after(name: &str, edit: impl FnOnce(&mut Vec<Kind>)) -> Report {
-    let scratch = Scratch::new(name);
-    let config = Config::in_folder(scratch.path().into());
-    let storage = Box::new(Folder::new(scratch.path(), 1));
-    let mut recorder = Recorder::start(config, Header::default(), storage, Arc::default()).unwrap();
-    tape::record();
-    let (now, mut core) = (Now::default(), Asking::new());
+fn replay_after(edit: impl FnOnce(&mut Vec<Kind>)) -> Report {
+    let scratch = tempfile::tempdir().unwrap();
+    let config = Config { segments: 1, ..Config::in_folder(scratch.path().into()) };
+    let mut recorder =
+        Recorder::start(config, Header::default(), |_| false, Arc::default()).unwrap();
+    tape::start_recording();
+    let (now, mut core) = (Now::default(), QueryingCore::new());
     recorder.process_start(now, &core);
     for step in 0..3 {
         if step > 0 {
@@ -94,14 +93,14 @@ fn replay_after(name: &str, edit: impl FnOnce(&mut Vec<Kind>)) -> Report {
     std::fs::write(&files[0], bytes).unwrap();
 
     let calls = MACHINE_CALLS.get();
-    let report = replay(&files, |_, _| Ok(Asking::new()), |_| {});
+    let report = replay(&files, |_, _| Ok(QueryingCore::new()), |_| {});
     assert_eq!(MACHINE_CALLS.get(), calls, "the replay queried the machine");
     report
 }
 
 /// The only difference after `edit` has changed the answers of the first input.
-fn difference_after(name: &str, edit: fn(&mut Vec<Answer>)) -> String {
-    let mut report = replay_after(name, |entries| match &mut entries[2] {
+fn difference_after(edit: fn(&mut Vec<Answer>)) -> String {
+    let mut report = replay_after(|entries| match &mut entries[2] {
         Kind::Outputs(outputs) => edit(&mut outputs.answers),
         other => panic!("{other:?}"),
     });
@@ -111,20 +110,20 @@ fn difference_after(name: &str, edit: fn(&mut Vec<Answer>)) -> String {
 
 #[test]
 fn a_replay_receives_the_recorded_answers() {
-    let report = replay_after("tape-same", |_| {});
+    let report = replay_after(|_| {});
     assert_eq!(report, Report { inputs: 2, outputs: 3, verified: 3, ..Report::default() });
 }
 
 #[test]
 fn a_changed_answer_is_a_difference() {
-    let text = difference_after("tape-answer", |answers| answers[0].values = vec!["99".into()]);
+    let text = difference_after(|answers| answers[0].values = vec!["99".into()]);
     assert_eq!(text, "record 1: the content of the 1 outputs differs from the recording");
 }
 
 #[test]
 fn a_mismatch_of_queries_is_a_difference() {
     let check = |edit, expected: &str| {
-        let text = difference_after("tape-query", edit);
+        let text = difference_after(edit);
         assert!(text.starts_with("record 1: ") && text.contains(expected), "{text}");
     };
     check(Vec::clear, "the recording has no such query");
@@ -135,6 +134,6 @@ fn a_mismatch_of_queries_is_a_difference() {
 
 #[test]
 fn the_unwritten_answers_of_a_killed_daemon_are_no_difference() {
-    let report = replay_after("tape-killed", |entries| entries.truncate(4));
+    let report = replay_after(|entries| entries.truncate(4));
     assert!(report.is_same() && report.inputs == 2 && report.verified == 2, "{report:?}");
 }
