@@ -1,4 +1,4 @@
-//! The three clocks of [`Now`], read once per input.
+//! Reads the clocks and the time zone that make up a [`Now`].
 
 use nix::time::{ClockId, clock_gettime};
 use pcmk_types::time::{Here, Time, month_abbreviation};
@@ -12,17 +12,17 @@ const NANOS: i64 = 1_000_000_000;
 /// `stat` of `/etc/localtime`.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
+    /// The second or millisecond of the last check, and the UTC offset that it found.
     zone: Option<(i64, i32)>,
     checks_rarely: bool,
 }
 
 impl Clock {
-    /// Checks only once per second, for a loop that runs at every token.
+    /// Checks the time zone only once per second, for a loop that wakes at every token.
     pub(crate) fn check_zone_rarely(&mut self) {
         self.checks_rarely = true;
     }
 
-    /// The time.
     pub(crate) fn now(&mut self) -> Now {
         let wall = wall();
         Now { mono: mono(), wall, utc_offset_s: self.utc_offset_s(wall) }
@@ -43,24 +43,25 @@ impl Clock {
         }
     }
 
-    /// Looks the time zone up again: the administrator may have changed it.
+    /// Makes the next reading look up the time zone, which the administrator may have changed.
     pub(crate) fn reload(&mut self) {
         self.zone = None;
     }
 }
 
-/// The time, for tools; a daemon is handed its own.
+/// The current time, for tools. A core receives the time from its driver instead.
 pub fn now() -> Now {
     Clock::default().now()
 }
 
-/// Seconds east of UTC of the local time zone at a moment in seconds since 1970.
+/// The offset of the local time zone, in seconds east of UTC, at `epoch_s` seconds since 1970.
+#[deprecated = "later:offset_at=utc_offset_at"]
 pub fn offset_at(epoch_s: i64) -> i32 {
     sys::reload_time_zone();
     sys::utc_offset_s(epoch_s)
 }
 
-/// CLOCK_BOOTTIME: counts while the machine sleeps.
+/// `CLOCK_BOOTTIME`, which keeps counting while the machine is suspended.
 pub(crate) fn mono() -> Mono {
     Mono(u64::try_from(read(ClockId::CLOCK_BOOTTIME)).unwrap_or(0))
 }
@@ -80,25 +81,19 @@ fn read(clock: ClockId) -> i64 {
     time.tv_sec() * NANOS + time.tv_nsec()
 }
 
-/// A moment of the wall clock in the fields of a calendar.
+/// A local date and time as log lines show it. `month` is `Jan` to `Dec`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Civil {
-    /// `Jan` to `Dec`.
+pub(crate) struct LocalTime {
     pub(crate) month: &'static str,
-    /// From 1.
     pub(crate) day: u32,
-    /// From 0.
     pub(crate) hour: u32,
-    /// From 0.
     pub(crate) minute: u32,
-    /// From 0.
     pub(crate) second: u32,
-    /// From 0.
     pub(crate) millisecond: i64,
 }
 
-impl Civil {
-    /// `wall` as a clock shows it that is `utc_offset_s` seconds east of UTC.
+impl LocalTime {
+    /// Converts `wall` to the time zone that is `utc_offset_s` seconds east of UTC.
     pub(crate) fn at(wall: Wall, utc_offset_s: i32) -> Self {
         let time = Time::at(Here { epoch_s: wall.0.div_euclid(NANOS), utc_offset_s });
         let ((_, month, day), (hour, minute, second)) = (time.gregorian(), time.time_of_day());
@@ -120,9 +115,9 @@ mod tests {
     #[test]
     fn the_zone_shifts_the_clock_face_only() {
         let wall = Wall(1_795_251_600_123_000_000);
-        let utc = Civil::at(wall, 0);
+        let utc = LocalTime::at(wall, 0);
         assert_eq!((utc.month, utc.day, utc.hour, utc.millisecond), ("Nov", 21, 9, 123));
-        let west = Civil::at(wall, -36_000);
+        let west = LocalTime::at(wall, -36_000);
         assert_eq!((west.day, west.hour, west.minute), (20, 23, 0));
     }
 

@@ -1,13 +1,13 @@
-//! The loop: one core, its inputs, its deadlines.
+//! The event loop, which feeds one core its inputs and deadlines and executes its outputs.
 //!
-//! A turn reads the clock, handles what is due, takes a bounded batch from every
-//! source and feeds it one input at a time. Before each input the clock is read
-//! again: a deadline that has passed comes first, then a gap of the loop
-//! (`Paused`), then the input; outputs are drained after each of them. When no
-//! source had anything, the loop waits for one, or for the next deadline, by a
-//! timer on CLOCK_BOOTTIME, which also counts the time in which the machine
-//! slept. A core that states a pause limit is looked after four times in it,
-//! so that a gap is seen when it happens and not at the next input.
+//! Each *turn* takes a bounded batch of inputs from every source. Before each input, the loop reads
+//! the clock and handles first the due deadlines, then a pause of the process (`Paused`), and then
+//! the input. It drains the outputs after each of these steps.
+//!
+//! When no source has an input, the loop waits for one or for the next deadline. Its timer uses
+//! `CLOCK_BOOTTIME`, which keeps counting while the machine is suspended. If the core has a pause
+//! limit, the loop also wakes four times within that limit, so that it detects a pause as soon as
+//! it ends and not at the next input.
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -15,50 +15,51 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use recorder::{Digest, Recorder};
 use sansio::edge::{Conn, Daemon, Frame, Input, Output, ProcessEvent, Who};
 use sansio::{Job, Mono, Now};
 use tokio::sync::mpsc;
 
 use crate::child::Children;
 use crate::clock::Clock;
+use crate::config::{OnReload, ReadConfig, SetLogs};
 use crate::files::Lanes;
 use crate::framing::Framer;
-use crate::ipc::{Happened, Ipc};
+use crate::ipc::{Ipc, IpcEvent};
 use crate::jobs::Jobs;
 use crate::log::{self, Logs};
-use crate::machine::{self, Dog};
+use crate::machine::{self, WatchdogDevice};
 use crate::net::Links;
-use crate::notify::{Notifier, State};
+use crate::notify::{Notifier, ServiceState};
 use crate::observer::Observer;
 use crate::persist::Persister;
 use crate::process::Processes;
-use crate::recorder::{Digest, Recorder};
 use crate::streams::{Streams, Target};
 use crate::trim::HeapTrim;
-use crate::wakeups::{Asked, Signals, Timer};
+use crate::units::{self, Units};
+use crate::wakeups::{SignalRequest, Signals, Timer};
 
 type Outcome<D> = <<D as Daemon>::Jobs as Job>::Outcome;
 
-/// Inputs that a turn takes from one source.
-const BATCH: usize = 64;
+/// How many inputs a turn takes from each source.
+const MAX_BATCH: usize = 64;
 
-/// Turns with something to do after which the runtime looks at descriptors and runs
-/// its tasks: as long as a source has more, waiting for one ends before it does.
-const BUSY_TURNS: u32 = 4;
+/// After this many busy turns in a row, the loop yields, so that the runtime can poll its
+/// descriptors and run other tasks. Otherwise a source that always has input would prevent that.
+const MAX_BUSY_TURNS: u32 = 4;
 
-/// A daemon in its process.
-pub(crate) struct Drive<D: Daemon> {
+/// A core with everything that supplies its inputs and executes its outputs.
+pub(crate) struct EventLoop<D: Daemon> {
     pub(crate) core: D,
     pub(crate) clock: Clock,
-    pub(crate) sources: Sources<Outcome<D>>,
+    pub(crate) sources: InputSources<Outcome<D>>,
     pub(crate) framer: Framer,
-    pub(crate) units: Option<crate::Units>,
+    pub(crate) units: Option<Units>,
     pub(crate) children: Children<Outcome<D>>,
     pub(crate) processes: Processes<Outcome<D>>,
-    /// Others depend on this daemon's life.
-    pub(crate) supervises: bool,
-    /// The core wants to know its clients' programs.
-    pub(crate) names_clients: bool,
+    /// See [`crate::Config::is_supervisor`].
+    pub(crate) is_supervisor: bool,
+    pub(crate) report_client_names: bool,
     pub(crate) jobs: Jobs<D::Jobs>,
     pub(crate) persister: Persister,
     pub(crate) files: Lanes<Outcome<D>>,
@@ -66,71 +67,70 @@ pub(crate) struct Drive<D: Daemon> {
     pub(crate) observer: Option<Observer>,
     pub(crate) notifier: Notifier,
     pub(crate) logs: Logs,
-    pub(crate) on_reload: Option<crate::OnReload>,
-    pub(crate) read_config: Option<crate::ReadConfig>,
-    pub(crate) set_logs: Option<crate::SetLogs>,
-    /// Whom `Allow` has named.
+    pub(crate) on_reload: Option<OnReload>,
+    pub(crate) read_config: Option<ReadConfig>,
+    pub(crate) set_logs: Option<SetLogs>,
+    /// The users and groups that `Output::Allow` has admitted.
     pub(crate) allowed: qb_ipc::UidGidTable,
-    /// Lets clients of services in that wait for `Ready`.
-    pub(crate) open_doors: Arc<AtomicBool>,
+    /// Set by `Output::Ready`. Services that wait for it refuse clients until then.
+    pub(crate) is_ready: Arc<AtomicBool>,
     pub(crate) inbox: mpsc::UnboundedSender<Input<Outcome<D>>>,
-    pub(crate) dog: Dog,
-    pub(crate) progress: Progress,
+    pub(crate) watchdog: WatchdogDevice,
+    pub(crate) state: LoopState,
 }
 
-/// Where the loop stands.
 #[derive(Default)]
-pub(crate) struct Progress {
-    /// When it last did anything.
-    alive: Option<Mono>,
-    /// Whether SIGTERM or SIGINT has come.
+pub(crate) struct LoopState {
+    /// When the loop last read the clock. A long gap since then means that the process was paused.
+    last_active: Option<Mono>,
+    /// Whether a stop signal has been received.
     stopping: bool,
     exit: Option<u8>,
     trim: HeapTrim,
 }
 
-/// Everything inputs come from.
-pub(crate) struct Sources<R> {
+pub(crate) struct InputSources<R> {
     pub(crate) timer: Timer,
     pub(crate) links: Links,
     pub(crate) ipc: Ipc,
     pub(crate) streams: Streams<R>,
     pub(crate) signals: Signals,
-    /// Answers of children, disk and jobs.
+    /// The results of children, file operations, jobs and other background work.
     pub(crate) inbox: mpsc::UnboundedReceiver<Input<R>>,
-    /// Taken from the inbox while waiting, not fed yet.
+    /// An input that was taken from the inbox while waiting, and has not been handled yet.
     pub(crate) held: Option<Input<R>>,
 }
 
-impl<D: Daemon> Drive<D> {
-    /// Runs until the core exits or is no longer let run.
-    pub(crate) async fn run(mut self, made_at: Now) -> ExitCode {
+impl<D: Daemon> EventLoop<D> {
+    /// Runs until the core exits, or until a second stop signal forces an exit.
+    pub(crate) async fn run(mut self, started_at: Now) -> ExitCode {
         if let Some(recorder) = &mut self.recorder {
-            recorder.process_start(made_at, &self.core);
+            recorder.process_start(started_at, &self.core);
         }
         if self.core.pause_limit().is_some() {
             self.clock.check_zone_rarely();
         }
-        self.drain(made_at);
+        self.drain(started_at);
         let mut busy_turns = 0_u32;
-        while self.progress.exit.is_none() {
+        while self.state.exit.is_none() {
             busy_turns = if self.turn() { busy_turns + 1 } else { 0 };
             self.wake_writers();
-            if self.progress.exit.is_some() {
+            if self.state.exit.is_some() {
                 break;
             }
-            if busy_turns >= BUSY_TURNS {
+            if busy_turns >= MAX_BUSY_TURNS {
                 busy_turns = 0;
                 tokio::task::yield_now().await;
             }
             self.wait().await;
         }
-        self.end().await
+        self.shut_down().await
     }
 
-    /// Once for all that the turn had for them. Tasks beside the loop wake them themselves.
+    /// Wakes the writer threads once for everything that this turn has queued. Until the next turn,
+    /// log lines from other tasks wake their sinks at once.
     fn wake_writers(&mut self) {
-        log::wake_later(false);
+        log::defer_wakeups(false);
         if let Some(recorder) = &mut self.recorder {
             recorder.wake();
         }
@@ -140,28 +140,30 @@ impl<D: Daemon> Drive<D> {
         self.logs.wake();
     }
 
-    /// One batch from each source; whether there was anything. Clients come before
-    /// the network: what they want sent goes with a token that is there already.
+    /// Handles one batch from each source, and returns whether there was any input.
+    ///
+    /// IPC clients come before the network, so that their messages can go out with a token that has
+    /// already arrived.
     fn turn(&mut self) -> bool {
-        log::wake_later(true);
+        log::defer_wakeups(true);
         let now = self.catch_up();
         self.sources.links.flush();
         self.sources.links.release_memory_if_quiet(now.mono);
-        self.progress.trim.run_if_due(now.mono);
+        self.state.trim.run_if_due(now.mono);
         let mut busy = self.take_signals();
-        for _ in 0..BATCH {
-            let Some(happened) = self.sources.ipc.take() else { break };
+        for _ in 0..MAX_BATCH {
+            let Some(event) = self.sources.ipc.take() else { break };
             busy = true;
-            let Some(happened) = self.framer.receive(&mut self.sources.ipc, happened) else {
+            let Some(event) = self.framer.receive(&mut self.sources.ipc, event) else {
                 continue;
             };
-            let named = if self.names_clients { named(&happened) } else { None };
-            self.feed(input(happened));
-            if let Some(named) = named {
-                self.feed(named);
+            let name = if self.report_client_names { client_name(&event) } else { None };
+            self.feed(ipc_input(event));
+            if let Some(name) = name {
+                self.feed(name);
             }
         }
-        for _ in 0..BATCH {
+        for _ in 0..MAX_BATCH {
             let Some(input) = self.sources.streams.take() else { break };
             busy = true;
             self.feed(input);
@@ -175,36 +177,39 @@ impl<D: Daemon> Drive<D> {
             let crate::net::Datagram { link, from, bytes } = datagram;
             self.feed(Input::Datagram { link, from, bytes });
         }
-        if let Some(counters) = self.sources.links.seam.news(crate::clock::mono()) {
+        if let Some(counters) = self.sources.links.protection.changed_counters(crate::clock::mono())
+        {
             self.feed(Input::Counters(counters));
         }
-        for _ in 0..BATCH {
-            let Some(answer) = self.sources.answer() else { break };
+        for _ in 0..MAX_BATCH {
+            let Some(input) = self.sources.take_from_inbox() else { break };
             busy = true;
-            self.feed_answer(answer);
+            self.feed_from_inbox(input);
         }
-        self.sources.ipc.announce();
+        self.sources.ipc.notify_clients();
         busy
     }
 
     fn take_signals(&mut self) -> bool {
         let mut busy = false;
-        while let Some(asked) = self.sources.signals.take() {
+        while let Some(request) = self.sources.signals.take() {
             busy = true;
-            match asked {
-                Asked::Reload => self.reload(),
-                Asked::DumpRecording => self.dump_recording(),
-                Asked::Quit if self.supervises => self.feed(Input::Process(ProcessEvent::Panic)),
-                Asked::Stop if self.progress.stopping && self.supervises => {
+            match request {
+                SignalRequest::Reload => self.reload(),
+                SignalRequest::DumpRecording => self.dump_recording(),
+                SignalRequest::Quit if self.is_supervisor => {
+                    self.feed(Input::Process(ProcessEvent::Panic));
+                }
+                SignalRequest::Stop if self.state.stopping && self.is_supervisor => {
                     tracing::info!("Shutdown is already in progress");
                 }
-                Asked::Stop | Asked::Quit if self.progress.stopping => {
+                SignalRequest::Stop | SignalRequest::Quit if self.state.stopping => {
                     tracing::warn!("Received a second stop request: exiting immediately");
-                    self.progress.exit = Some(EXIT_SECOND_STOP);
+                    self.state.exit = Some(EXIT_SECOND_STOP);
                 }
-                Asked::Stop | Asked::Quit => {
-                    self.progress.stopping = true;
-                    self.notifier.tell(State::Stopping);
+                SignalRequest::Stop | SignalRequest::Quit => {
+                    self.state.stopping = true;
+                    self.notifier.notify(ServiceState::Stopping);
                     self.feed(Input::Stop);
                 }
             }
@@ -213,7 +218,7 @@ impl<D: Daemon> Drive<D> {
     }
 
     fn reload(&mut self) {
-        self.notifier.tell(State::Reloading);
+        self.notifier.notify(ServiceState::Reloading);
         self.clock.reload();
         self.logs.reopen();
         if let Some(observer) = &self.observer {
@@ -221,33 +226,34 @@ impl<D: Daemon> Drive<D> {
         }
         if let Some(reload) = self.on_reload.clone() {
             let logs = self.logs.clone();
-            // It may read files: not on the loop.
+            // The callback may read files, so it must not run on the loop.
             let _ = std::thread::Builder::new().name("reload".into()).spawn(move || reload(&logs));
         }
         self.feed(Input::Reload);
-        self.notifier.tell(State::Ready);
+        self.notifier.notify(ServiceState::Ready);
     }
 
-    fn feed_answer(&mut self, answer: Input<Outcome<D>>) {
-        match &answer {
-            Input::Child { child, .. } => self.children.forget(*child),
+    fn feed_from_inbox(&mut self, input: Input<Outcome<D>>) {
+        match &input {
+            Input::Child { child, .. } => self.children.finished(*child),
             Input::JobDone { id, .. } | Input::JobFailed { id, .. } => self.jobs.finished(*id),
             _ => {}
         }
-        self.feed(answer);
+        self.feed(input);
     }
 
-    /// Hands an input to the core, after all that comes before it.
+    /// Passes an input to the core, after any due deadlines and any pause.
     fn feed(&mut self, input: Input<Outcome<D>>) {
         let now = self.catch_up();
         self.handle(now, input);
     }
 
-    /// What is due, and then what was missed.
+    /// Handles the due deadlines and then reports a pause, if there was one. Returns the current
+    /// time.
     fn catch_up(&mut self) -> Now {
         let now = self.clock.now();
-        let alive = self.progress.alive.replace(now.mono).unwrap_or(now.mono);
-        let gap = now.mono.since(alive);
+        let previous = self.state.last_active.replace(now.mono).unwrap_or(now.mono);
+        let gap = now.mono.since(previous);
         self.run_due(now);
         if self.core.pause_limit().is_some_and(|limit| gap > limit) {
             let ms = u64::try_from(gap.as_millis()).unwrap_or(u64::MAX);
@@ -259,7 +265,7 @@ impl<D: Daemon> Drive<D> {
 
     fn run_due(&mut self, now: Now) {
         while let Some(due) = self.core.poll_timeout().filter(|due| *due <= now.mono) {
-            if self.progress.exit.is_some() {
+            if self.state.exit.is_some() {
                 return;
             }
             if let Some(recorder) = &mut self.recorder {
@@ -271,14 +277,14 @@ impl<D: Daemon> Drive<D> {
     }
 
     fn handle(&mut self, now: Now, input: Input<Outcome<D>>) {
-        if self.progress.exit.is_some() {
+        if self.state.exit.is_some() {
             return;
         }
         if let Some(recorder) = &mut self.recorder {
             recorder.input(now, &self.core, &input);
         }
         if let Input::Frame { frame, .. } = &input {
-            self.progress.trim.count(now.mono, frame.body.len());
+            self.state.trim.count(now.mono, frame.body.len());
         }
         self.core.handle(now, input);
         self.drain(now);
@@ -290,7 +296,7 @@ impl<D: Daemon> Drive<D> {
             if self.recorder.is_some() {
                 digest.add_from(&self.core, &output);
             }
-            self.perform(now, output);
+            self.execute(now, output);
         }
         self.sources.links.flush();
         if let Some(recorder) = &mut self.recorder {
@@ -298,7 +304,7 @@ impl<D: Daemon> Drive<D> {
         }
     }
 
-    fn perform(&mut self, now: Now, output: Output<D::Jobs>) {
+    fn execute(&mut self, now: Now, output: Output<D::Jobs>) {
         match output {
             Output::Send { link, to, bytes } => self.sources.links.send(link, to, bytes),
             Output::Connect { conn, service } => {
@@ -321,35 +327,35 @@ impl<D: Daemon> Drive<D> {
             Output::Spawn(spawn) => self.children.spawn(spawn),
             Output::Kill(child) => self.children.kill(child),
             Output::Persist { id, name, bytes } => self.persister.replace(id, name, bytes),
-            Output::Files { id, lane, steps } => self.files.perform(id, lane, steps),
+            Output::Files { id, lane, steps } => self.files.submit(id, lane, steps),
             Output::Job { id, job } => self.jobs.start(id, job),
             Output::CancelJob(id) => self.jobs.cancel(id),
-            Output::Allow { who, allowed } => self.allow(who, allowed),
+            Output::Allow { who: principal, allowed } => self.allow(principal, allowed),
             Output::ReadConfig => self.read_config(),
             Output::ReadMachine => {
-                if let Some(machine) = machine::read() {
+                if let Some(machine) = machine::read_load() {
                     let _ = self.inbox.send(Input::Machine(machine));
                 }
             }
             Output::Unit { id, call } => {
-                crate::units::ask(self.units.as_ref(), id, call, self.inbox.clone());
+                units::start_call(self.units.as_ref(), id, call, self.inbox.clone());
             }
-            Output::Process(order) => self.processes.obey(order),
-            Output::Watchdog(order) => self.dog.obey(&order),
+            Output::Process(command) => self.processes.apply(command),
+            Output::Watchdog(command) => self.watchdog.apply(&command),
             Output::Reset(how) => {
-                self.logs.flush(LOGS_BEFORE_RESET);
+                self.logs.flush(RESET_FLUSH_TIMEOUT);
                 machine::reset(how);
             }
             Output::Flush => {
-                self.logs.flush(LOGS_BEFORE_RESET);
-                machine::flush();
+                self.logs.flush(RESET_FLUSH_TIMEOUT);
+                machine::sync_disks();
             }
             Output::LookAtLinks => {
-                if let Some((up, why)) = self.sources.links.look() {
+                if let Some((up, why)) = self.sources.links.check_network() {
                     let _ = self.inbox.send(Input::Links { up, why });
                 }
             }
-            Output::Network(order) => self.sources.links.obey(order),
+            Output::Network(command) => self.sources.links.apply(command),
             Output::ReopenLogs => self.logs.reopen(),
             Output::SetLogs(settings) => self.set_logs(&settings),
             Output::DumpRecording => self.dump_recording(),
@@ -357,15 +363,15 @@ impl<D: Daemon> Drive<D> {
             Output::Observe(event) => self.observe(now, event),
             Output::Ready => {
                 tracing::info!("Ready");
-                self.open_doors.store(true, Ordering::Relaxed);
-                self.notifier.tell(State::Ready);
+                self.is_ready.store(true, Ordering::Relaxed);
+                self.notifier.notify(ServiceState::Ready);
             }
-            Output::Exit { code } => self.progress.exit = self.progress.exit.or(Some(code)),
+            Output::Exit { code } => self.state.exit = self.state.exit.or(Some(code)),
         }
     }
 
     fn send(&mut self, now: Now, conn: Conn, frame: Frame) {
-        self.progress.trim.count(now.mono, frame.body.len());
+        self.state.trim.count(now.mono, frame.body.len());
         if self.sources.streams.owns(conn) {
             self.sources.streams.send(conn, frame);
         } else if let Some(why) = self.framer.send(&mut self.sources.ipc, conn, frame) {
@@ -373,13 +379,13 @@ impl<D: Daemon> Drive<D> {
         }
     }
 
-    /// Each kind of connection ignores the numbers of the other.
+    /// Streams and IPC each ignore a connection that they do not own.
     fn close(&mut self, conn: Conn, why: &str) {
         self.sources.streams.close(conn);
         self.framer.close(&mut self.sources.ipc, conn, why);
     }
 
-    /// The recorder writes all the time: what it holds is on its way to the disk.
+    /// The recorder writes continuously, so it only needs to be woken.
     fn dump_recording(&mut self) {
         match &mut self.recorder {
             Some(recorder) => recorder.wake(),
@@ -397,22 +403,22 @@ impl<D: Daemon> Drive<D> {
         }
     }
 
-    fn allow(&self, who: Who, allowed: bool) {
-        match who {
+    fn allow(&self, principal: Who, allowed: bool) {
+        match principal {
             Who::User(uid) => self.allowed.set_uid(uid, allowed),
             Who::Group(gid) => self.allowed.set_gid(gid, allowed),
         }
     }
 
-    /// On a thread: files and resolvers may hang.
+    /// Reads the configuration on a thread, because files and name lookups may block.
     fn read_config(&self) {
         let (read, inbox, logs) = (self.read_config.clone(), self.inbox.clone(), self.logs.clone());
         let work = move || {
             let read = read.map_or_else(
-                || Err("this daemon does not support reloading".into()),
-                |read| read(&logs),
+                || Err("this daemon does not support reloading".to_string()),
+                |read| read(&logs).map_err(|error| error.to_string()),
             );
-            // Nobody listens any more when the daemon ends.
+            // This fails only while the daemon exits.
             let _ = inbox.send(Input::ConfigRead(read));
         };
         if let Err(error) = std::thread::Builder::new().name("config".into()).spawn(work) {
@@ -423,96 +429,99 @@ impl<D: Daemon> Drive<D> {
     fn observe(&mut self, now: Now, event: sansio::observe::Event) {
         tracing::trace!(target: "observe", "{event}");
         if let Some(observer) = &self.observer {
-            observer.note(now, event);
+            observer.write(now, event);
         }
     }
 
     /// Waits for an input or a deadline.
     async fn wait(&mut self) {
         let deadline = self.core.poll_timeout();
-        let look = self.core.pause_limit().map(|limit| crate::clock::mono() + limit / 4);
-        let clients = self.sources.ipc.look_again_in().map(|time| crate::clock::mono() + time);
+        let pause_check = self.core.pause_limit().map(|limit| crate::clock::mono() + limit / 4);
+        let clients = self.sources.ipc.next_poll_in().map(|time| crate::clock::mono() + time);
         let at = deadline
             .into_iter()
-            .chain(look)
+            .chain(pause_check)
             .chain(clients)
-            .chain(self.progress.trim.deadline())
+            .chain(self.state.trim.deadline())
             .min();
         self.sources.wait(at).await;
     }
 
-    /// In good order, but without waiting for anybody for long.
-    async fn end(mut self) -> ExitCode {
-        let code = self.progress.exit.unwrap_or(0);
-        self.notifier.tell(State::Stopping);
+    /// Sends and writes what is still queued, with a timeout for each step. A forced exit skips the
+    /// connections and files.
+    async fn shut_down(mut self) -> ExitCode {
+        let code = self.state.exit.unwrap_or(0);
+        self.notifier.notify(ServiceState::Stopping);
         self.jobs.cancel_all();
-        let second = code == EXIT_SECOND_STOP && self.progress.stopping;
-        if !second {
+        let is_forced = code == EXIT_SECOND_STOP && self.state.stopping;
+        if !is_forced {
             tokio::join!(
-                self.sources.ipc.finish(LAST_WORDS),
-                self.sources.streams.finish(LAST_WORDS)
+                self.sources.ipc.finish(EXIT_FLUSH_TIMEOUT),
+                self.sources.streams.finish(EXIT_FLUSH_TIMEOUT)
             );
-            self.persister.finish(LAST_FILES);
-            self.files.finish(LAST_FILES);
+            self.persister.finish(EXIT_FILES_TIMEOUT);
+            self.files.finish(EXIT_FILES_TIMEOUT);
         }
         if let Some(mut recorder) = self.recorder.take() {
-            recorder.finish(&format!("exit {code}"), LAST_WORDS);
+            recorder.finish(&format!("exit {code}"), EXIT_FLUSH_TIMEOUT);
         }
         if let Some(observer) = self.observer.take() {
-            observer.flush(LAST_WORDS);
+            observer.flush(EXIT_FLUSH_TIMEOUT);
         }
         tracing::info!("Exiting with status {code}");
-        self.logs.flush(LAST_WORDS);
+        self.logs.flush(EXIT_FLUSH_TIMEOUT);
         ExitCode::from(code)
     }
 }
 
-/// The program of a new client.
-fn named<R>(happened: &Happened) -> Option<Input<R>> {
-    let Happened::Accepted { conn, peer, .. } = happened else { return None };
+/// The `ClientName` input for a newly accepted client.
+fn client_name<R>(event: &IpcEvent) -> Option<Input<R>> {
+    let IpcEvent::Accepted { conn, peer, .. } = event else { return None };
     let name = std::fs::read(format!("/proc/{}/comm", peer.pid)).ok()?;
     let process = String::from_utf8_lossy(&name).trim_end().to_owned();
     Some(Input::Named { conn: *conn, process })
 }
 
-fn input<R>(happened: Happened) -> Input<R> {
-    match happened {
-        Happened::Accepted { conn, service, peer } => Input::Accepted { conn, service, peer },
-        Happened::Connected { conn, peer } => Input::Connected { conn, peer },
-        Happened::Frame { conn, frame } => Input::Frame { conn, frame },
-        Happened::Closed { conn, why } => Input::Closed { conn, why },
-        Happened::Blocked(conn) => Input::Blocked(conn),
-        Happened::Writable(conn) => Input::Writable(conn),
+fn ipc_input<R>(event: IpcEvent) -> Input<R> {
+    match event {
+        IpcEvent::Accepted { conn, service, peer } => Input::Accepted { conn, service, peer },
+        IpcEvent::Connected { conn, peer } => Input::Connected { conn, peer },
+        IpcEvent::Frame { conn, frame } => Input::Frame { conn, frame },
+        IpcEvent::Closed { conn, why } => Input::Closed { conn, why },
+        IpcEvent::Blocked(conn) => Input::Blocked(conn),
+        IpcEvent::Writable(conn) => Input::Writable(conn),
     }
 }
 
-/// 128 and the number of SIGTERM, as a shell would report it.
+/// 128 + SIGTERM, as a shell would report it.
 const EXIT_SECOND_STOP: u8 = 143;
-const LAST_WORDS: Duration = Duration::from_millis(500);
+/// How long connections, the recorder and the logs may each take to flush at exit.
+const EXIT_FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long the log threads get to write the reason for a reset or a sync.
-const LOGS_BEFORE_RESET: Duration = Duration::from_millis(100);
-const LAST_FILES: Duration = Duration::from_secs(5);
+const RESET_FLUSH_TIMEOUT: Duration = Duration::from_millis(100);
+/// How long pending file operations may take at exit.
+const EXIT_FILES_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl<R> Sources<R> {
-    fn answer(&mut self) -> Option<Input<R>> {
+impl<R> InputSources<R> {
+    fn take_from_inbox(&mut self) -> Option<Input<R>> {
         self.held.take().or_else(|| self.inbox.try_recv().ok())
     }
 
-    /// Until any has something, or the time has come. Who is woken does not ask them
-    /// again: the next turn does.
+    /// Waits until a source has an input or `until` is reached. After a wakeup, the sources are not
+    /// polled again here, because the next turn does that.
     async fn wait(&mut self, until: Option<Mono>) {
         self.timer.set(until);
-        let mut asked = false;
+        let mut was_polled = false;
         std::future::poll_fn(|cx| {
-            let woken = std::mem::replace(&mut asked, true);
+            let woken = std::mem::replace(&mut was_polled, true);
             if woken || self.poll_ready(cx) { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
     }
 
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> bool {
-        if let Poll::Ready(answer) = self.inbox.poll_recv(cx) {
-            self.held = answer;
+        if let Poll::Ready(input) = self.inbox.poll_recv(cx) {
+            self.held = input;
             return true;
         }
         let ready = [

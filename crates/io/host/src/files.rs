@@ -1,9 +1,8 @@
-//! Programs of file steps: the directory, and the threads that carry them out.
+//! Executes `Output::Files`: lists of file steps in a daemon's state directory.
 //!
-//! Each lane has a thread of its own, started with its first program; programs
-//! wait in a queue that is bounded in bytes. The directory is opened once and
-//! locked while it is open: two processes that each think that the files are
-//! theirs would undo each other's work, so the second one finds it busy.
+//! Each lane has its own thread, which starts with the lane's first request, and a queue that is
+//! bounded in bytes. The directory is opened once and stays locked. Two processes that both owned
+//! the files would undo each other's work, so the second one gets `EWOULDBLOCK`.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -26,33 +25,34 @@ use tokio::sync::mpsc;
 
 use crate::persist::is_file_name;
 
-/// Bytes that may wait for the disk in one lane.
-const QUEUED_BYTES_MAX: usize = 512 << 20;
+/// How many bytes may be queued for writing in one lane.
+const MAX_QUEUED_BYTES: usize = 512 << 20;
 
-/// How long whoever settles the files of a daemon that was killed may have them
-/// when the next one starts.
-const PATIENCE: Duration = Duration::from_secs(10);
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
+/// How long a starting daemon waits for the directory's lock. Another process may hold it while it
+/// finishes the files of a daemon that was killed.
+const STARTUP_LOCK_TIMEOUT: Duration = Duration::from_secs(10);
+const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
-/// A directory whose files are a program's own.
+/// A directory in which [`FileStep`]s are executed.
 #[derive(Debug)]
+#[deprecated = "later:Folder=StateDirectory"]
 pub struct Folder {
     path: PathBuf,
-    /// To whom new files belong, where that is not who this process runs as.
+    /// The user and group of new files, if they differ from those of this process.
     owner: Option<(u32, u32)>,
     lock: bool,
-    /// How long another process that has it locked is waited for.
-    patience: Duration,
-    opened: Mutex<Option<Arc<Opened>>>,
+    /// How long to wait if another process holds the lock.
+    lock_timeout: Duration,
+    opened: Mutex<Option<Arc<DirectoryFd>>>,
 }
 
 #[derive(Debug)]
-enum Opened {
+enum DirectoryFd {
     Locked(Flock<OwnedFd>),
     Shared(OwnedFd),
 }
 
-impl Opened {
+impl DirectoryFd {
     fn fd(&self) -> &OwnedFd {
         match self {
             Self::Locked(lock) => lock,
@@ -62,41 +62,42 @@ impl Opened {
 }
 
 impl Folder {
-    /// The directory at `path`, which need not be there yet, to be locked by its
-    /// first use.
+    /// A directory that is opened and locked at its first use. It need not exist before then.
     pub fn locked(path: &Path) -> Self {
         let opened = Mutex::new(None);
-        Self { path: path.into(), owner: None, lock: true, patience: Duration::ZERO, opened }
+        Self { path: path.into(), owner: None, lock: true, lock_timeout: Duration::ZERO, opened }
     }
 
-    /// Waits so long for whoever has it locked.
+    /// Waits up to `timeout` for another process to release the lock.
     #[must_use]
-    pub fn patient(mut self, patience: Duration) -> Self {
-        self.patience = patience;
+    #[deprecated = "later:patient=with_lock_timeout"]
+    pub fn patient(mut self, timeout: Duration) -> Self {
+        self.lock_timeout = timeout;
         self
     }
 
-    /// For reading beside whoever has it locked.
+    /// A directory that is not locked, for reading while another process holds the lock.
     pub fn shared(path: &Path) -> Self {
         Self { lock: false, ..Self::locked(path) }
     }
 
-    /// What is created belongs to this user and group.
+    /// Gives new files this user and group.
     #[must_use]
     pub fn owned_by(mut self, uid: u32, gid: u32) -> Self {
         self.owner = Some((uid, gid));
         self
     }
 
-    /// Carries steps out on the caller's thread, up to the first that fails.
+    /// Executes the steps on the calling thread, up to the first that fails.
     ///
     /// # Errors
     /// Which step failed, and why.
+    #[deprecated = "later:perform=execute"]
     pub fn perform(&self, steps: &[FileStep]) -> FilesOutcome {
         let mut found = Vec::new();
         for (step, number) in steps.iter().zip(0..) {
             match self.step(step) {
-                Ok(what) => found.extend(what),
+                Ok(result) => found.extend(result),
                 Err(error) => return Err(FilesFailed { step: number, error }),
             }
         }
@@ -104,57 +105,63 @@ impl Folder {
     }
 
     fn step(&self, step: &FileStep) -> Result<Option<FileFound>, FileError> {
-        let folder = self.open().map_err(failed)?;
-        let folder = folder.fd();
+        let directory = self.open().map_err(from_errno)?;
+        let directory = directory.fd();
         match step {
-            FileStep::List { prefix } => return self.list(prefix).map(Some).map_err(of_io),
+            FileStep::List { prefix } => return self.list(prefix).map(Some).map_err(from_io_error),
             FileStep::Read { name, max } => {
-                return Ok(Some(FileFound::Content(read(folder, name, *max)?)));
+                return Ok(Some(FileFound::Content(read(directory, name, *max)?)));
             }
-            FileStep::Expect { name, is } => match read(folder, name, u64::MAX)? {
-                Some(content) if !is.contains(&Print::of(&content)) => {
+            FileStep::Expect { name, is: any_of } => match read(directory, name, u64::MAX)? {
+                Some(content) if !any_of.contains(&Print::of(&content)) => {
                     return Err(FileError::Changed);
                 }
                 _ => {}
             },
             FileStep::Create { name, mode, bytes } => {
-                self.create(folder, name, *mode, bytes).map_err(failed)?;
+                self.create(directory, name, *mode, bytes).map_err(from_errno)?;
             }
-            FileStep::Append { name, at, bytes } => append(folder, name, *at, bytes)?,
+            FileStep::Append { name, at, bytes } => append(directory, name, *at, bytes)?,
             FileStep::Link { from, to } => {
-                let (from, to) = (checked(from)?, checked(to)?);
-                linkat(folder, from, folder, to, AtFlags::empty()).map_err(failed)?;
+                let (from, to) = (valid_name(from)?, valid_name(to)?);
+                linkat(directory, from, directory, to, AtFlags::empty()).map_err(from_errno)?;
             }
             FileStep::Rename { from, to } => {
-                renameat(folder, checked(from)?, folder, checked(to)?).map_err(failed)?;
+                renameat(directory, valid_name(from)?, directory, valid_name(to)?)
+                    .map_err(from_errno)?;
             }
-            FileStep::Remove { name } => remove(folder, checked(name)?).map_err(failed)?,
-            FileStep::SyncFolder => nix::unistd::fsync(folder).map_err(failed)?,
+            FileStep::Remove { name } => {
+                remove(directory, valid_name(name)?).map_err(from_errno)?;
+            }
+            FileStep::SyncFolder => nix::unistd::fsync(directory).map_err(from_errno)?,
         }
         Ok(None)
     }
 
-    fn open(&self) -> Result<Arc<Opened>, Errno> {
+    fn open(&self) -> Result<Arc<DirectoryFd>, Errno> {
         let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(opened) = &*opened {
             return Ok(opened.clone());
         }
         let flags = OFlag::O_DIRECTORY | OFlag::O_RDONLY | OFlag::O_CLOEXEC;
         let fd = open(&self.path, flags, Mode::empty())?;
-        let new =
-            if self.lock { Opened::Locked(self.locked_in_time(fd)?) } else { Opened::Shared(fd) };
+        let new = if self.lock {
+            DirectoryFd::Locked(self.wait_for_lock(fd)?)
+        } else {
+            DirectoryFd::Shared(fd)
+        };
         Ok(opened.insert(Arc::new(new)).clone())
     }
 
-    fn locked_in_time(&self, mut fd: OwnedFd) -> Result<Flock<OwnedFd>, Errno> {
-        let end = Instant::now() + self.patience;
+    fn wait_for_lock(&self, mut fd: OwnedFd) -> Result<Flock<OwnedFd>, Errno> {
+        let end = Instant::now() + self.lock_timeout;
         loop {
             match Flock::lock(fd, FlockArg::LockExclusiveNonblock) {
                 Ok(locked) => return Ok(locked),
                 Err((again, Errno::EWOULDBLOCK)) if Instant::now() < end => fd = again,
                 Err((_, errno)) => return Err(errno),
             }
-            std::thread::sleep(LOOK_AGAIN);
+            std::thread::sleep(LOCK_RETRY_INTERVAL);
         }
     }
 
@@ -166,46 +173,52 @@ impl Folder {
             if !name.starts_with(prefix) {
                 continue;
             }
-            let about = match entry.path().symlink_metadata() {
+            let metadata = match entry.path().symlink_metadata() {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-                about => about?,
+                metadata => metadata?,
             };
-            let ctime_ns = about.ctime().saturating_mul(1_000_000_000) + about.ctime_nsec();
-            let usable = self.is_usable(&about);
-            listed.push(Listing { name, len: about.len(), ctime_ns, usable });
+            let ctime_ns = metadata.ctime().saturating_mul(1_000_000_000) + metadata.ctime_nsec();
+            let usable = self.is_usable(&metadata);
+            listed.push(Listing { name, len: metadata.len(), ctime_ns, usable });
         }
         listed.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(FileFound::Listed(listed))
     }
 
-    fn is_usable(&self, about: &std::fs::Metadata) -> bool {
-        let me = Uid::effective();
-        if self.owner.is_none() && me.is_root() {
-            return about.is_file();
+    fn is_usable(&self, metadata: &std::fs::Metadata) -> bool {
+        let own_uid = Uid::effective();
+        if self.owner.is_none() && own_uid.is_root() {
+            return metadata.is_file();
         }
-        let (uid, gid) = self.owner.unwrap_or((me.as_raw(), Gid::effective().as_raw()));
-        let mode = about.permissions().mode();
-        let by_user = about.uid() == uid && mode & 0o600 == 0o600;
-        let by_group = about.gid() == gid && mode & 0o060 == 0o060;
-        about.is_file() && (by_user || by_group)
+        let (uid, gid) = self.owner.unwrap_or((own_uid.as_raw(), Gid::effective().as_raw()));
+        let mode = metadata.permissions().mode();
+        let by_user = metadata.uid() == uid && mode & 0o600 == 0o600;
+        let by_group = metadata.gid() == gid && mode & 0o060 == 0o060;
+        metadata.is_file() && (by_user || by_group)
     }
 
-    fn create(&self, folder: &OwnedFd, name: &str, mode: u32, bytes: &[u8]) -> Result<(), Errno> {
+    fn create(
+        &self,
+        directory: &OwnedFd,
+        name: &str,
+        mode: u32,
+        bytes: &[u8],
+    ) -> Result<(), Errno> {
         if !is_file_name(name) {
             return Err(Errno::EINVAL);
         }
-        remove(folder, name)?;
+        remove(directory, name)?;
         let flags =
             OFlag::O_WRONLY | OFlag::O_CREAT | OFlag::O_EXCL | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
-        let file = File::from(openat(folder, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?);
-        let written = self.fill(&file, mode, bytes);
+        let file = File::from(openat(directory, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?);
+        let written = self.write_new_file(&file, mode, bytes);
         if written.is_err() {
-            let _ = remove(folder, name);
+            let _ = remove(directory, name);
         }
         written
     }
 
-    fn fill(&self, file: &File, mode: u32, bytes: &[u8]) -> Result<(), Errno> {
+    fn write_new_file(&self, file: &File, mode: u32, bytes: &[u8]) -> Result<(), Errno> {
         if let Some((uid, gid)) = self.owner {
             fchown(file, Some(Uid::from_raw(uid)), Some(Gid::from_raw(gid)))?;
         }
@@ -214,11 +227,11 @@ impl Folder {
     }
 }
 
-fn checked(name: &str) -> Result<&str, FileError> {
-    if is_file_name(name) { Ok(name) } else { Err(failed(Errno::EINVAL)) }
+fn valid_name(name: &str) -> Result<&str, FileError> {
+    if is_file_name(name) { Ok(name) } else { Err(from_errno(Errno::EINVAL)) }
 }
 
-fn failed(errno: Errno) -> FileError {
+fn from_errno(errno: Errno) -> FileError {
     FileError::System(errno as i32)
 }
 
@@ -227,87 +240,91 @@ fn errno(error: &io::Error) -> Errno {
 }
 
 #[allow(clippy::needless_pass_by_value)] // for map_err
-fn of_io(error: io::Error) -> FileError {
-    failed(errno(&error))
+fn from_io_error(error: io::Error) -> FileError {
+    from_errno(errno(&error))
 }
 
-fn remove(folder: &OwnedFd, name: &str) -> Result<(), Errno> {
-    match unlinkat(folder, name, UnlinkatFlags::NoRemoveDir) {
+fn remove(directory: &OwnedFd, name: &str) -> Result<(), Errno> {
+    match unlinkat(directory, name, UnlinkatFlags::NoRemoveDir) {
         Err(Errno::ENOENT) => Ok(()),
         done => done,
     }
 }
 
-/// What a file holds; a fifo or a device in its place is not waited for.
+/// Reads a regular file. A FIFO or a device in its place is an error, and is not waited for.
 ///
 /// A daemon follows a symbolic link, as Pacemaker does. Root does not, because the directory's
 /// owner could point the link at a file that only root may read.
-fn read(folder: &OwnedFd, name: &str, max: u64) -> Result<Option<Vec<u8>>, FileError> {
+fn read(directory: &OwnedFd, name: &str, max: u64) -> Result<Option<Vec<u8>>, FileError> {
     let mut flags = OFlag::O_RDONLY | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
     flags.set(OFlag::O_NOFOLLOW, Uid::effective().is_root());
-    let file = match openat(folder, checked(name)?, flags, Mode::empty()) {
+    let file = match openat(directory, valid_name(name)?, flags, Mode::empty()) {
         Err(Errno::ENOENT) => return Ok(None),
-        file => File::from(file.map_err(failed)?),
+        file => File::from(file.map_err(from_errno)?),
     };
-    let about = file.metadata().map_err(of_io)?;
-    if !about.is_file() {
-        return Err(failed(Errno::EINVAL));
+    let metadata = file.metadata().map_err(from_io_error)?;
+    if !metadata.is_file() {
+        return Err(from_errno(Errno::EINVAL));
     }
     let mut content = Vec::new();
-    file.take(max.saturating_add(1)).read_to_end(&mut content).map_err(of_io)?;
+    file.take(max.saturating_add(1)).read_to_end(&mut content).map_err(from_io_error)?;
     if content.len() as u64 > max {
-        return Err(failed(Errno::EFBIG));
+        return Err(from_errno(Errno::EFBIG));
     }
     Ok(Some(content))
 }
 
-fn append(folder: &OwnedFd, name: &str, at: u64, bytes: &[u8]) -> Result<(), FileError> {
+fn append(directory: &OwnedFd, name: &str, at: u64, bytes: &[u8]) -> Result<(), FileError> {
     let flags = OFlag::O_WRONLY | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
-    let file = File::from(openat(folder, checked(name)?, flags, Mode::empty()).map_err(failed)?);
-    let len = file.metadata().map_err(of_io)?.len();
+    let file =
+        File::from(openat(directory, valid_name(name)?, flags, Mode::empty()).map_err(from_errno)?);
+    let len = file.metadata().map_err(from_io_error)?.len();
     if len < at {
         return Err(FileError::Changed);
     }
     if len > at {
-        file.set_len(at).map_err(of_io)?;
+        file.set_len(at).map_err(from_io_error)?;
     }
-    file.write_all_at(bytes, at).and_then(|()| file.sync_data()).map_err(of_io)
+    file.write_all_at(bytes, at).and_then(|()| file.sync_data()).map_err(from_io_error)
 }
 
-/// The lanes of a daemon.
+/// The queues and threads that execute a daemon's `Files` requests.
 pub(crate) struct Lanes<R> {
-    folder: Option<Arc<Folder>>,
+    directory: Option<Arc<Folder>>,
     inbox: mpsc::UnboundedSender<Input<R>>,
-    lanes: Vec<Option<Running>>,
-    runtime_folder: Option<Arc<Folder>>,
-    runtime_lane: Option<Running>,
+    lanes: Vec<Option<LaneThread>>,
+    runtime_directory: Option<Arc<Folder>>,
+    runtime_lane: Option<LaneThread>,
 }
 
-struct Running {
-    programs: thread_mpsc::Sender<(FilesId, Vec<FileStep>)>,
+struct LaneThread {
+    requests: thread_mpsc::Sender<(FilesId, Vec<FileStep>)>,
     queued: Arc<AtomicUsize>,
     thread: std::thread::JoinHandle<()>,
 }
 
 impl<R: Send + 'static> Lanes<R> {
-    /// Of a directory; without one every program fails.
-    pub(crate) fn new(folder: Option<&Path>, inbox: mpsc::UnboundedSender<Input<R>>) -> Self {
-        let folder = folder.map(|path| Arc::new(Folder::locked(path).patient(PATIENCE)));
-        let lanes = (0..Lane::COUNT).map(|_| None).collect();
-        Self { folder, inbox, lanes, runtime_folder: None, runtime_lane: None }
+    /// The requests of a lane fail with `ENOTDIR` if its directory is `None`.
+    pub(crate) fn new(
+        state_dir: Option<&Path>,
+        runtime_dir: Option<&Path>,
+        inbox: mpsc::UnboundedSender<Input<R>>,
+    ) -> Self {
+        Self {
+            directory: state_dir
+                .map(|path| Arc::new(Folder::locked(path).patient(STARTUP_LOCK_TIMEOUT))),
+            inbox,
+            lanes: (0..Lane::COUNT).map(|_| None).collect(),
+            runtime_directory: runtime_dir.map(Folder::shared).map(Arc::new),
+            runtime_lane: None,
+        }
     }
 
-    /// The lanes of a daemon's state directory, and that of its runtime directory.
-    pub(crate) fn of(config: &crate::Config, inbox: mpsc::UnboundedSender<Input<R>>) -> Self {
-        let runtime_folder = config.runtime_folder.as_deref().map(Folder::shared).map(Arc::new);
-        Self { runtime_folder, ..Self::new(config.state_folder.as_deref(), inbox) }
-    }
-
-    /// Queues a program.
-    pub(crate) fn perform(&mut self, id: FilesId, lane: Lane, steps: Vec<FileStep>) {
-        let len = steps.iter().map(bytes).sum();
+    /// Queues a request. Its result arrives in the inbox.
+    pub(crate) fn submit(&mut self, id: FilesId, lane: Lane, steps: Vec<FileStep>) {
+        let len = steps.iter().map(payload_len).sum();
         if let Err(errno) = self.queue(id, lane, steps, len) {
-            let outcome = Err(FilesFailed { step: 0, error: failed(errno) });
+            let outcome = Err(FilesFailed { step: 0, error: from_errno(errno) });
             let _ = self.inbox.send(Input::FilesDone { id, outcome });
         }
     }
@@ -319,35 +336,36 @@ impl<R: Send + 'static> Lanes<R> {
         steps: Vec<FileStep>,
         len: usize,
     ) -> Result<(), Errno> {
-        let (folder, slot) = match lane {
-            Lane::RUNTIME => (&self.runtime_folder, Some(&mut self.runtime_lane)),
-            _ => (&self.folder, self.lanes.get_mut(usize::from(lane.0))),
+        let (directory, slot) = match lane {
+            Lane::RUNTIME => (&self.runtime_directory, Some(&mut self.runtime_lane)),
+            _ => (&self.directory, self.lanes.get_mut(usize::from(lane.0))),
         };
-        let (folder, slot) = (folder.as_ref().ok_or(Errno::ENOTDIR)?, slot.ok_or(Errno::EINVAL)?);
-        let running = match slot {
-            Some(running) => running,
-            None => slot.insert(start(lane, folder.clone(), self.inbox.clone())?),
+        let (directory, slot) =
+            (directory.as_ref().ok_or(Errno::ENOTDIR)?, slot.ok_or(Errno::EINVAL)?);
+        let worker = match slot {
+            Some(worker) => worker,
+            None => slot.insert(start_lane(lane, directory.clone(), self.inbox.clone())?),
         };
-        let queued = running.queued.load(Ordering::Relaxed);
-        if queued.saturating_add(len) > QUEUED_BYTES_MAX {
+        let queued = worker.queued.load(Ordering::Relaxed);
+        if queued.saturating_add(len) > MAX_QUEUED_BYTES {
             return Err(Errno::ENOBUFS);
         }
-        running.queued.fetch_add(len, Ordering::Relaxed);
-        // The thread ends only after the loop, whose inbox it sends to.
-        let _ = running.programs.send((id, steps));
+        worker.queued.fetch_add(len, Ordering::Relaxed);
+        // The thread exits only after the event loop has.
+        let _ = worker.requests.send((id, steps));
         Ok(())
     }
 
-    /// Lets the threads do what was asked for, but waits no longer than `patience`.
-    pub(crate) fn finish(&mut self, patience: Duration) {
+    /// Waits up to `timeout` for the queued requests to complete.
+    pub(crate) fn finish(&mut self, timeout: Duration) {
         let lanes = std::mem::take(&mut self.lanes).into_iter().flatten();
         let threads: Vec<_> =
-            lanes.chain(self.runtime_lane.take()).map(|running| running.thread).collect();
-        let end = Instant::now() + patience;
+            lanes.chain(self.runtime_lane.take()).map(|worker| worker.thread).collect();
+        let end = Instant::now() + timeout;
         while threads.iter().any(|thread| !thread.is_finished()) {
             if Instant::now() >= end {
                 tracing::error!(
-                    "Disk writes did not complete within {patience:?}: exiting without them"
+                    "Disk writes did not complete within {timeout:?}: exiting without them"
                 );
                 return;
             }
@@ -356,18 +374,18 @@ impl<R: Send + 'static> Lanes<R> {
     }
 }
 
-fn start<R: Send + 'static>(
+fn start_lane<R: Send + 'static>(
     lane: Lane,
-    folder: Arc<Folder>,
+    directory: Arc<Folder>,
     inbox: mpsc::UnboundedSender<Input<R>>,
-) -> Result<Running, Errno> {
-    let (programs, arriving) = thread_mpsc::channel::<(FilesId, Vec<FileStep>)>();
+) -> Result<LaneThread, Errno> {
+    let (requests, receiver) = thread_mpsc::channel::<(FilesId, Vec<FileStep>)>();
     let queued = Arc::new(AtomicUsize::new(0));
     let counter = queued.clone();
     let work = move || {
-        for (id, steps) in arriving {
-            let outcome = folder.perform(&steps);
-            counter.fetch_sub(steps.iter().map(bytes).sum(), Ordering::Relaxed);
+        for (id, steps) in receiver {
+            let outcome = directory.perform(&steps);
+            counter.fetch_sub(steps.iter().map(payload_len).sum(), Ordering::Relaxed);
             if inbox.send(Input::FilesDone { id, outcome }).is_err() {
                 return;
             }
@@ -375,11 +393,11 @@ fn start<R: Send + 'static>(
     };
     let name = if lane.0 == 0 { "files-0" } else { "files-1" };
     let thread = crate::threads::small(name).spawn(work).map_err(|error| errno(&error))?;
-    Ok(Running { programs, queued, thread })
+    Ok(LaneThread { requests, queued, thread })
 }
 
-/// What a step keeps in memory until it is done.
-fn bytes(step: &FileStep) -> usize {
+/// The bytes that a queued step holds in memory.
+fn payload_len(step: &FileStep) -> usize {
     match step {
         FileStep::Create { bytes, .. } | FileStep::Append { bytes, .. } => bytes.len(),
         _ => 0,

@@ -2,30 +2,31 @@
 
 use sansio::edge::{Conn, Frame};
 
-use crate::ipc::{Happened, Ipc};
+use crate::BoxError;
+use crate::ipc::{Ipc, IpcEvent};
 
 /// Splits and joins messages that are larger than a connection's buffer.
 pub trait Framing {
-    /// A connection to or from this service is being made.
+    /// A connection to or from `service` is being opened.
     fn opened(&mut self, conn: Conn, service: &str);
 
-    /// The frames that carry a message.
+    /// Splits a message into frames.
     ///
     /// # Errors
-    /// Why the connection has to be closed.
-    fn outgoing(&mut self, conn: Conn, message: Frame) -> Result<Vec<Frame>, String>;
+    /// An error closes the connection.
+    fn outgoing(&mut self, conn: Conn, message: Frame) -> Result<Vec<Frame>, BoxError>;
 
-    /// The message that this frame completes, if any.
+    /// Returns the message that this frame completes, if any.
     ///
     /// # Errors
-    /// Why the connection has to be closed.
-    fn incoming(&mut self, conn: Conn, frame: Frame) -> Result<Option<Frame>, String>;
+    /// An error closes the connection.
+    fn incoming(&mut self, conn: Conn, frame: Frame) -> Result<Option<Frame>, BoxError>;
 
-    /// Drops what is known of a connection.
+    /// Drops the state of a connection.
     fn closed(&mut self, conn: Conn);
 }
 
-/// A daemon's framing. Without one, each message is one frame.
+/// Applies a daemon's [`Framing`]. Without one, each message is one frame.
 pub(crate) struct Framer(pub(crate) Option<Box<dyn Framing>>);
 
 impl Framer {
@@ -36,7 +37,7 @@ impl Framer {
         ipc.connect(conn, service);
     }
 
-    /// Sends a message. Returns why the connection was closed instead, if it was.
+    /// Sends a message. If that fails, closes the connection and returns the reason.
     pub(crate) fn send(&mut self, ipc: &mut Ipc, conn: Conn, message: Frame) -> Option<String> {
         let frames = match &mut self.0 {
             Some(framing) => framing.outgoing(conn, message),
@@ -47,31 +48,25 @@ impl Framer {
                 frames.iter().for_each(|frame| ipc.send(conn, frame));
                 None
             }
-            Err(why) => {
-                self.abort(ipc, conn, &why);
-                Some(why)
-            }
+            Err(error) => Some(self.abort(ipc, conn, &error)),
         }
     }
 
-    /// The event as the core sees it. None: a message is still incomplete.
-    pub(crate) fn receive(&mut self, ipc: &mut Ipc, happened: Happened) -> Option<Happened> {
-        match (&mut self.0, happened) {
-            (Some(framing), Happened::Frame { conn, frame }) => match framing.incoming(conn, frame)
+    /// Returns the event for the core, or `None` while a message is incomplete.
+    pub(crate) fn receive(&mut self, ipc: &mut Ipc, event: IpcEvent) -> Option<IpcEvent> {
+        match (&mut self.0, event) {
+            (Some(framing), IpcEvent::Frame { conn, frame }) => match framing.incoming(conn, frame)
             {
-                Ok(message) => message.map(|frame| Happened::Frame { conn, frame }),
-                Err(why) => {
-                    self.abort(ipc, conn, &why);
-                    Some(Happened::Closed { conn, why })
-                }
+                Ok(message) => message.map(|frame| IpcEvent::Frame { conn, frame }),
+                Err(error) => Some(IpcEvent::Closed { conn, why: self.abort(ipc, conn, &error) }),
             },
-            (Some(framing), Happened::Accepted { conn, service, peer }) => {
+            (Some(framing), IpcEvent::Accepted { conn, service, peer }) => {
                 framing.opened(conn, &service);
-                Some(Happened::Accepted { conn, service, peer })
+                Some(IpcEvent::Accepted { conn, service, peer })
             }
-            (Some(framing), Happened::Closed { conn, why }) => {
+            (Some(framing), IpcEvent::Closed { conn, why }) => {
                 framing.closed(conn);
-                Some(Happened::Closed { conn, why })
+                Some(IpcEvent::Closed { conn, why })
             }
             (_, other) => Some(other),
         }
@@ -84,8 +79,11 @@ impl Framer {
         ipc.close(conn, why);
     }
 
-    fn abort(&mut self, ipc: &mut Ipc, conn: Conn, why: &str) {
+    /// Closes a connection after a framing error, and returns the reason for the core.
+    fn abort(&mut self, ipc: &mut Ipc, conn: Conn, error: &BoxError) -> String {
+        let why = error.to_string();
         tracing::error!("Closing an IPC connection: {why}");
-        self.close(ipc, conn, why);
+        self.close(ipc, conn, &why);
+        why
     }
 }

@@ -1,9 +1,8 @@
-//! Local connections, those that our services accept and those that we make.
+//! Local IPC: the connections that the daemon's services accept, and those that its core opens.
 //!
-//! One conversation of the loop with [`qb_ipc`]: what happens there becomes
-//! inputs, one per source and look, so that no client and no service starves
-//! another. A connection that the core has closed is not heard of again, also
-//! while its last frames are still on their way.
+//! This module turns the events of [`qb_ipc`] into inputs. Each poll takes at most one event from
+//! each service and each outgoing connection, so that none can starve the others. Once the core has
+//! closed a connection, no further input names it, even while its last frames are being sent.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
@@ -20,13 +19,13 @@ use qb_ipc::{
 };
 use sansio::edge::{Channel, Conn, Credentials, Frame};
 
-/// A service that the daemon offers.
+/// An IPC service that the daemon offers.
 pub struct Service {
-    /// Its name, transport and bounds.
+    /// The service's name, transport and limits.
     pub config: ServerConfig,
-    /// Who may connect.
+    /// Decides which clients may connect.
     pub rule: Rule,
-    /// Whether clients are told to try again until the daemon is ready.
+    /// Whether clients are refused with "try again" until the core outputs `Ready`.
     pub waits_for_ready: bool,
 }
 
@@ -36,14 +35,14 @@ pub trait RequestFilter {
     /// A client has connected to `service`.
     fn accepted(&mut self, conn: Conn, service: &str, peer: Credentials);
 
-    /// Decides what becomes of a request.
+    /// Forwards or answers a request.
     fn request(&mut self, conn: Conn, frame: Frame) -> Filtered;
 
-    /// The connection has ended.
+    /// The connection has been closed.
     fn closed(&mut self, conn: Conn);
 }
 
-/// What a [`RequestFilter`] makes of a request.
+/// The decision of a [`RequestFilter`].
 pub enum Filtered {
     /// The core receives this request.
     Forward(Frame),
@@ -51,12 +50,16 @@ pub enum Filtered {
     Answer(Frame),
 }
 
-/// The services with the rules of those that wait in front of `open`.
-pub(crate) fn guarded(mut services: Vec<Service>, open: &Arc<AtomicBool>) -> Vec<Service> {
+/// Wraps the access rule of each service that waits for `Ready`, so that it refuses clients until
+/// `is_ready` is set.
+pub(crate) fn refuse_until_ready(
+    mut services: Vec<Service>,
+    is_ready: &Arc<AtomicBool>,
+) -> Vec<Service> {
     for service in services.iter_mut().filter(|service| service.waits_for_ready) {
         let mut rule = std::mem::replace(&mut service.rule, qb_ipc::allow_all());
-        let open = open.clone();
-        service.rule = Box::new(move |peer| match open.load(Ordering::Relaxed) {
+        let is_ready = is_ready.clone();
+        service.rule = Box::new(move |peer| match is_ready.load(Ordering::Relaxed) {
             true => rule(peer),
             false => Err(Refusal::NOT_READY),
         });
@@ -64,8 +67,8 @@ pub(crate) fn guarded(mut services: Vec<Service>, open: &Arc<AtomicBool>) -> Vec
     services
 }
 
-/// What happened, in the words of [`sansio::edge::Input`].
-pub(crate) enum Happened {
+/// The subset of [`sansio::edge::Input`] that local connections produce.
+pub(crate) enum IpcEvent {
     Accepted { conn: Conn, service: String, peer: Credentials },
     Connected { conn: Conn, peer: Credentials },
     Frame { conn: Conn, frame: Frame },
@@ -84,68 +87,72 @@ enum Client {
 /// The daemon's local connections.
 pub(crate) struct Ipc {
     servers: Vec<Server>,
-    /// Which server has accepted a connection.
+    /// The index in `servers` for each accepted connection.
     accepted: BTreeMap<Conn, usize>,
     clients: BTreeMap<Conn, Client>,
     options: ConnectOptions,
     filter: Option<Box<dyn RequestFilter>>,
-    happened: VecDeque<Happened>,
+    events: VecDeque<IpcEvent>,
 }
 
 impl Ipc {
     /// Opens the services.
-    pub(crate) fn start(services: Vec<Service>, daemon: &mut crate::Config) -> io::Result<Self> {
+    pub(crate) fn start(
+        services: Vec<Service>,
+        options: ConnectOptions,
+        filter: Option<Box<dyn RequestFilter>>,
+    ) -> io::Result<Self> {
         let numbers = ConnNumbers::default();
         let open = |service: Service| {
             let name = service.config.service.clone();
             let config = ServerConfig { numbers: numbers.clone(), ..service.config };
-            let named =
+            let with_service_name =
                 |error: io::Error| io::Error::new(error.kind(), format!("service {name}: {error}"));
-            Server::listen(config, service.rule).map_err(named)
+            Server::listen(config, service.rule).map_err(with_service_name)
         };
         Ok(Self {
             servers: services.into_iter().map(open).collect::<io::Result<_>>()?,
             accepted: BTreeMap::new(),
             clients: BTreeMap::new(),
-            options: daemon.connect.clone(),
-            filter: daemon.request_filter.take(),
-            happened: VecDeque::new(),
+            options,
+            filter,
+            events: VecDeque::new(),
         })
     }
 
-    /// Whether [`Ipc::take`] has something; else the task is woken when it has.
+    /// Ready if [`Ipc::take`] has an event. Otherwise the task is woken when it has one.
     pub(crate) fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        self.look(cx);
-        if self.happened.is_empty() { Poll::Pending } else { Poll::Ready(()) }
+        self.poll_sources(cx);
+        if self.events.is_empty() { Poll::Pending } else { Poll::Ready(()) }
     }
 
-    /// What happened next, without waiting. Whoever waits later asks again with
-    /// a waker of its own.
-    pub(crate) fn take(&mut self) -> Option<Happened> {
-        if self.happened.is_empty() {
-            self.look(&mut Context::from_waker(Waker::noop()));
+    /// Takes the next event without waiting. This registers no useful waker, so the caller must use
+    /// [`Ipc::poll_ready`] before it sleeps.
+    pub(crate) fn take(&mut self) -> Option<IpcEvent> {
+        if self.events.is_empty() {
+            self.poll_sources(&mut Context::from_waker(Waker::noop()));
         }
-        self.happened.pop_front()
+        self.events.pop_front()
     }
 
-    /// At most one event of each source.
-    fn look(&mut self, cx: &mut Context<'_>) {
+    /// Queues at most one event from each server and each outgoing connection.
+    fn poll_sources(&mut self, cx: &mut Context<'_>) {
         for index in 0..self.servers.len() {
             let Poll::Ready(event) = self.servers[index].poll_event(cx) else { continue };
-            match self.filtered(index, event) {
-                Some(event) => self.served(index, event),
-                // The server may have more, and has not promised to wake the task.
+            match self.apply_filter(index, event) {
+                Some(event) => self.queue_server_event(index, event),
+                // The server may have more events and has not registered the waker, so poll again.
                 None => cx.waker().wake_by_ref(),
             }
         }
         let conns: Vec<Conn> = self.clients.keys().copied().collect();
         for conn in conns {
-            self.look_at_client(conn, cx);
+            self.poll_client(conn, cx);
         }
     }
 
     /// Passes an event through the filter; `None` if the filter has answered it.
-    fn filtered(&mut self, index: usize, event: Event) -> Option<Event> {
+    fn apply_filter(&mut self, index: usize, event: Event) -> Option<Event> {
         let Some(filter) = &mut self.filter else { return Some(event) };
         let server = &mut self.servers[index];
         match event {
@@ -166,55 +173,55 @@ impl Ipc {
         Some(event)
     }
 
-    fn served(&mut self, index: usize, event: Event) {
-        let happened = match event {
+    fn queue_server_event(&mut self, index: usize, event: Event) {
+        let event = match event {
             Event::Accepted { conn, peer } => {
                 self.accepted.insert(conn, index);
                 let service = self.servers[index].service().to_string();
-                Happened::Accepted { conn, service, peer: peer.credentials }
+                IpcEvent::Accepted { conn, service, peer: peer.credentials }
             }
-            Event::Request { conn, frame } => Happened::Frame { conn, frame },
-            Event::Closed { conn, why } => Happened::Closed { conn, why },
-            Event::Blocked(conn) => Happened::Blocked(conn),
-            Event::Writable(conn) => Happened::Writable(conn),
+            Event::Request { conn, frame } => IpcEvent::Frame { conn, frame },
+            Event::Closed { conn, why } => IpcEvent::Closed { conn, why },
+            Event::Blocked(conn) => IpcEvent::Blocked(conn),
+            Event::Writable(conn) => IpcEvent::Writable(conn),
         };
-        // The core has closed what is not there any more.
-        let known = self.accepted.contains_key(&happened.conn());
-        if let Happened::Closed { conn, .. } = happened {
+        // Drop the events of a connection that the core has closed.
+        let is_open = self.accepted.contains_key(&event.conn());
+        if let IpcEvent::Closed { conn, .. } = event {
             self.accepted.remove(&conn);
         }
-        if known {
-            self.happened.push_back(happened);
+        if is_open {
+            self.events.push_back(event);
         }
     }
 
-    fn look_at_client(&mut self, conn: Conn, cx: &mut Context<'_>) {
+    fn poll_client(&mut self, conn: Conn, cx: &mut Context<'_>) {
         let Some(client) = self.clients.get_mut(&conn) else { return };
-        let happened = match client {
+        let event = match client {
             Client::Connecting(connecting) => match connecting.as_mut().poll(cx) {
                 Poll::Pending => return,
                 Poll::Ready(Ok(connected)) => {
                     let peer = connected.server();
                     *client = Client::Connected(Box::new(connected));
-                    Happened::Connected { conn, peer }
+                    IpcEvent::Connected { conn, peer }
                 }
-                Poll::Ready(Err(error)) => Happened::Closed { conn, why: error.to_string() },
+                Poll::Ready(Err(error)) => IpcEvent::Closed { conn, why: error.to_string() },
             },
             Client::Connected(client) => match client.poll_event(cx) {
                 Poll::Pending => return,
-                Poll::Ready(ClientEvent::Frame(frame)) => Happened::Frame { conn, frame },
-                Poll::Ready(ClientEvent::Blocked) => Happened::Blocked(conn),
-                Poll::Ready(ClientEvent::Writable) => Happened::Writable(conn),
-                Poll::Ready(ClientEvent::Closed { why }) => Happened::Closed { conn, why },
+                Poll::Ready(ClientEvent::Frame(frame)) => IpcEvent::Frame { conn, frame },
+                Poll::Ready(ClientEvent::Blocked) => IpcEvent::Blocked(conn),
+                Poll::Ready(ClientEvent::Writable) => IpcEvent::Writable(conn),
+                Poll::Ready(ClientEvent::Closed { why }) => IpcEvent::Closed { conn, why },
             },
         };
-        if let Happened::Closed { .. } = happened {
+        if let IpcEvent::Closed { .. } = event {
             self.clients.remove(&conn);
         }
-        self.happened.push_back(happened);
+        self.events.push_back(event);
     }
 
-    /// Begins to connect; `Connected` or `Closed` follows.
+    /// Starts to connect. `Connected` or `Closed` follows.
     pub(crate) fn connect(&mut self, conn: Conn, service: String) {
         if self.clients.contains_key(&conn) {
             tracing::error!(
@@ -228,11 +235,11 @@ impl Ipc {
         self.clients.insert(conn, Client::Connecting(Box::pin(connecting)));
     }
 
-    /// Queues a frame; one for a connection that is gone is ignored.
+    /// Queues a frame. It is dropped if the connection no longer exists.
     pub(crate) fn send(&mut self, conn: Conn, frame: &Frame) {
         if let Some(index) = self.accepted.get(&conn) {
             let len = frame.body.len();
-            // What is said about a connection that ends by this comes as an event.
+            // Any other error closes the connection, and a later event reports that.
             if let Err(SendError::TooLong) = self.servers[*index].send_frame(conn, frame) {
                 tracing::error!("A message of {len} bytes is too long for connection {}", conn.0);
             }
@@ -247,44 +254,44 @@ impl Ipc {
             Err(Error::Again) => {
                 self.clients.remove(&conn);
                 let why = "its queue was full".to_string();
-                self.happened.push_back(Happened::Closed { conn, why });
+                self.events.push_back(IpcEvent::Closed { conn, why });
             }
             Err(error @ Error::TooLong { .. }) => tracing::error!("Connection {}: {error}", conn.0),
-            // The end of the connection comes as an event.
+            // A later event reports that the connection is closed.
             Ok(()) | Err(_) => {}
         }
     }
 
-    /// Lets clients know of what was sent to them in this turn.
-    pub(crate) fn announce(&mut self) {
+    /// Notifies the clients of the frames that were sent to them in this turn.
+    pub(crate) fn notify_clients(&mut self) {
         self.servers.iter_mut().for_each(Server::announce);
     }
 
-    /// When [`Ipc::take`] is to be called at the latest, though nothing wakes us.
-    pub(crate) fn look_again_in(&self) -> Option<Duration> {
+    /// The longest time until [`Ipc::take`] must be called again, even without a wakeup.
+    pub(crate) fn next_poll_in(&self) -> Option<Duration> {
         self.servers.iter().filter_map(Server::look_again_in).min()
     }
 
-    /// Says whether a client's requests are served.
+    /// Sets libqb's flow control state for a client.
     pub(crate) fn flow_control(&mut self, conn: Conn, level: u8) {
         if let Some(index) = self.accepted.get(&conn) {
             self.servers[*index].set_flow_control(conn, level);
         }
     }
 
-    /// Ends a connection after what is queued on it has been sent.
+    /// Closes a connection after its queued frames have been sent.
     pub(crate) fn close(&mut self, conn: Conn, why: &str) {
         if let Some(index) = self.accepted.remove(&conn) {
             tracing::debug!("Closing connection {}: {why}", conn.0);
             self.servers[index].close(conn, why);
         }
         self.clients.remove(&conn);
-        self.happened.retain(|happened| happened.conn() != conn);
+        self.events.retain(|event| event.conn() != conn);
     }
 
-    /// Sends what is queued, but waits no longer than `patience` for those who
-    /// do not read.
-    pub(crate) async fn finish(&mut self, patience: Duration) {
+    /// Closes all accepted connections, and waits up to `timeout` for the clients to read what is
+    /// queued.
+    pub(crate) async fn finish(&mut self, timeout: Duration) {
         for server in &mut self.servers {
             for conn in server.connections().collect::<Vec<_>>() {
                 server.close(conn, "the daemon is exiting");
@@ -297,11 +304,11 @@ impl Ipc {
                 }
             }
         };
-        let _ = tokio::time::timeout(patience, closing).await;
+        let _ = tokio::time::timeout(timeout, closing).await;
     }
 }
 
-impl Happened {
+impl IpcEvent {
     fn conn(&self) -> Conn {
         match self {
             Self::Accepted { conn, .. }

@@ -1,8 +1,7 @@
-//! Slow work beside the loop: one thread for each job, one job of a kind at a time.
+//! Runs jobs off the event loop: one thread for each job, and one job of each kind at a time.
 //!
-//! Every job that a core asks for is answered once. A job that noticed that its
-//! result is not wanted any more is answered with `JobFailed`: what it returned
-//! is not an outcome.
+//! Every job is answered exactly once. A job that has seen its cancellation is answered with
+//! `JobFailed`, because its return value is then meaningless.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,100 +12,99 @@ use sansio::edge::Input;
 use sansio::{Cancel, Job, JobId};
 use tokio::sync::mpsc;
 
-/// Jobs of one kind that may wait behind the one that runs.
-const WAITING_MAX: usize = 64;
+/// How many jobs of one kind may be queued behind the running one.
+const MAX_WAITING: usize = 64;
 
-/// The jobs of a daemon.
 pub(crate) struct Jobs<J: Job> {
-    kinds: BTreeMap<&'static str, Kind<J>>,
+    queues: BTreeMap<&'static str, JobQueue<J>>,
     inbox: mpsc::UnboundedSender<Input<J::Outcome>>,
 }
 
-struct Kind<J> {
-    running: Option<(JobId, Arc<Flag>)>,
+/// The running job and the queued jobs of one kind.
+struct JobQueue<J> {
+    running: Option<(JobId, Arc<CancelFlag>)>,
     waiting: VecDeque<(JobId, J)>,
 }
 
-/// Whether a result is still wanted, and whether the job has been told.
 #[derive(Default)]
-struct Flag {
+struct CancelFlag {
     cancelled: AtomicBool,
-    told: AtomicBool,
+    /// Whether the job has polled `cancelled` and found it set.
+    observed: AtomicBool,
 }
 
 impl<J: Job> Jobs<J> {
     pub(crate) fn new(inbox: mpsc::UnboundedSender<Input<J::Outcome>>) -> Self {
-        Self { kinds: BTreeMap::new(), inbox }
+        Self { queues: BTreeMap::new(), inbox }
     }
 
-    /// Starts a job, or lets it wait for the one of its kind that runs, which
-    /// is told that a newer one waits.
+    /// Starts a job. If one of its kind is running, cancels that one and queues the new one.
     pub(crate) fn start(&mut self, id: JobId, job: J) {
         let name = job.kind();
-        let kind = self
-            .kinds
+        let queue = self
+            .queues
             .entry(name)
-            .or_insert_with(|| Kind { running: None, waiting: VecDeque::new() });
-        if kind.waiting.len() >= WAITING_MAX {
-            self.fail(id, format!("the limit of {WAITING_MAX} queued \"{name}\" jobs is reached"));
+            .or_insert_with(|| JobQueue { running: None, waiting: VecDeque::new() });
+        if queue.waiting.len() >= MAX_WAITING {
+            self.fail(id, format!("the limit of {MAX_WAITING} queued \"{name}\" jobs is reached"));
             return;
         }
-        if let Some((_, flag)) = &kind.running {
+        if let Some((_, flag)) = &queue.running {
             flag.cancelled.store(true, Ordering::Relaxed);
         }
-        kind.waiting.push_back((id, job));
+        queue.waiting.push_back((id, job));
         self.start_next(name);
     }
 
-    /// Tells a job that its result is no longer wanted; one that waits is not begun.
+    /// Cancels a job. A queued job fails without being started.
     pub(crate) fn cancel(&mut self, id: JobId) {
         let mut dropped = false;
-        for kind in self.kinds.values_mut() {
-            if let Some((running, flag)) = &kind.running
+        for queue in self.queues.values_mut() {
+            if let Some((running, flag)) = &queue.running
                 && *running == id
             {
                 flag.cancelled.store(true, Ordering::Relaxed);
             }
-            let before = kind.waiting.len();
-            kind.waiting.retain(|(waiting, _)| *waiting != id);
-            dropped |= kind.waiting.len() < before;
+            let before = queue.waiting.len();
+            queue.waiting.retain(|(waiting, _)| *waiting != id);
+            dropped |= queue.waiting.len() < before;
         }
         if dropped {
             self.fail(id, CANCELLED.to_string());
         }
     }
 
-    /// Tells all of them: the daemon ends.
+    /// Cancels all jobs at exit.
     pub(crate) fn cancel_all(&mut self) {
-        for kind in self.kinds.values_mut() {
-            kind.waiting.clear();
-            if let Some((_, flag)) = &kind.running {
+        for queue in self.queues.values_mut() {
+            queue.waiting.clear();
+            if let Some((_, flag)) = &queue.running {
                 flag.cancelled.store(true, Ordering::Relaxed);
             }
         }
     }
 
-    /// The answer of job `id` has been taken from the inbox: the next may run.
+    /// Starts the next job of its kind, after the loop has taken the result of job `id`.
     pub(crate) fn finished(&mut self, id: JobId) {
-        let names: Vec<_> = self.kinds.keys().copied().collect();
+        let names: Vec<_> = self.queues.keys().copied().collect();
         for name in names {
-            let Some(kind) = self.kinds.get_mut(name) else { continue };
-            if kind.running.as_ref().is_some_and(|(running, _)| *running == id) {
-                kind.running = None;
+            let Some(queue) = self.queues.get_mut(name) else { continue };
+            if queue.running.as_ref().is_some_and(|(running, _)| *running == id) {
+                queue.running = None;
                 self.start_next(name);
             }
         }
     }
 
     fn start_next(&mut self, name: &'static str) {
-        let Some(kind) = self.kinds.get_mut(name).filter(|kind| kind.running.is_none()) else {
+        let Some(queue) = self.queues.get_mut(name).filter(|queue| queue.running.is_none()) else {
             return;
         };
-        let Some((id, job)) = kind.waiting.pop_front() else { return };
-        let flag = Arc::new(Flag::default());
-        // A newer one may wait behind this one already.
-        flag.cancelled.store(!kind.waiting.is_empty(), Ordering::Relaxed);
-        kind.running = Some((id, flag.clone()));
+        let Some((id, job)) = queue.waiting.pop_front() else { return };
+        let flag = Arc::new(CancelFlag::default());
+        // A job starts out cancelled if a newer one is already queued.
+        flag.cancelled.store(!queue.waiting.is_empty(), Ordering::Relaxed);
+        queue.running = Some((id, flag.clone()));
         let inbox = self.inbox.clone();
         let work = move || drop(inbox.send(run(id, &job, &flag)));
         let thread = std::thread::Builder::new().name(format!("job-{name}"));
@@ -123,15 +121,15 @@ impl<J: Job> Jobs<J> {
 
 const CANCELLED: &str = "cancelled";
 
-fn run<J: Job>(id: JobId, job: &J, flag: &Flag) -> Input<J::Outcome> {
-    let wanted = || {
+fn run<J: Job>(id: JobId, job: &J, flag: &CancelFlag) -> Input<J::Outcome> {
+    let is_cancelled = || {
         let cancelled = flag.cancelled.load(Ordering::Relaxed);
-        flag.told.fetch_or(cancelled, Ordering::Relaxed);
+        flag.observed.fetch_or(cancelled, Ordering::Relaxed);
         cancelled
     };
-    let result = catch_unwind(AssertUnwindSafe(|| job.run(&Cancel::new(&wanted))));
+    let result = catch_unwind(AssertUnwindSafe(|| job.run(&Cancel::new(&is_cancelled))));
     match result {
-        Ok(_) if flag.told.load(Ordering::Relaxed) => {
+        Ok(_) if flag.observed.load(Ordering::Relaxed) => {
             Input::JobFailed { id, why: CANCELLED.to_string() }
         }
         Ok(outcome) => Input::JobDone { id, outcome },

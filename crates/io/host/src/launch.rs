@@ -1,16 +1,14 @@
-//! Starting a program as a child that is what this process was before it made
-//! itself special.
+//! Starts a program with the process settings that the daemon had before it changed them.
 //!
-//! A fork copies the tables of all memory, and every page that is written to while
-//! the child is on its way: most of what an action would cost. So a child borrows
-//! this process's memory until it executes its program, and the thread that
-//! starts it stands still meanwhile, as vfork(2) has it. Until then it makes system
-//! calls alone, on a stack of its own, with all signals blocked until none of our
-//! handlers is left in it.
+//! A fork copies the page tables, and then every page that is written before the child's exec. That
+//! would be most of the cost of an action. The child therefore shares this process's memory until
+//! it executes its program, and the starting thread is suspended meanwhile, as with vfork(2). Until
+//! the exec, the child makes only system calls and runs on its own stack. All signals stay blocked
+//! until it has reset the daemon's handlers.
 //!
-//! One that becomes another user is forked all the same: the kernel would forbid
-//! all of us to look into the memory that it borrows.
-#![allow(unsafe_code)] // between clone and exec there are system calls alone
+//! A child that changes its user is still forked. Otherwise the kernel would mark the shared memory
+//! as not dumpable, which would also affect the daemon.
+#![allow(unsafe_code)] // only raw system calls are allowed between clone and exec
 
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString, OsStr, OsString, c_char, c_int, c_void};
@@ -26,33 +24,34 @@ use nix::fcntl::OFlag;
 use nix::unistd::pipe2;
 use sansio::edge::{Account, User};
 
-use crate::leftovers::Place;
+use crate::leftovers::{SlotLocation, slot_header};
+use crate::sys;
 
-/// Of the child until it executes: its calls have small buffers.
-const STACK: usize = 64 << 10;
-/// Runs what is executable and has no interpreter, as execvp(3) does.
+/// The child's stack until the exec. Its calls use only small buffers.
+const CHILD_STACK_BYTES: usize = 64 << 10;
+/// Runs an executable file that has no `#!` line, as execvp(3) does.
 const SHELL: &CStr = c"/bin/sh";
 
-/// A program with all that it is given.
+/// A program with its arguments and environment.
 #[derive(Debug)]
-pub(crate) struct Image {
+pub(crate) struct ExecSpec {
     pub(crate) program: String,
     pub(crate) args: Vec<String>,
     pub(crate) env: BTreeMap<OsString, OsString>,
-    /// Whether it is given something on its standard input.
-    pub(crate) reads: bool,
+    /// Whether stdin is a pipe. Otherwise it is `/dev/null`.
+    pub(crate) has_stdin: bool,
 }
 
-/// A child with our ends of its pipes. Dropping it neither ends nor reaps it.
+/// A child with the daemon's ends of its pipes. Dropping it neither kills nor reaps the child.
 #[derive(Debug)]
-pub(crate) struct Process {
+pub(crate) struct ChildProcess {
     pid: u32,
     pub(crate) stdin: Option<OwnedFd>,
     pub(crate) stdout: Option<OwnedFd>,
     pub(crate) stderr: Option<OwnedFd>,
 }
 
-impl From<std::process::Child> for Process {
+impl From<std::process::Child> for ChildProcess {
     fn from(child: std::process::Child) -> Self {
         Self {
             pid: child.id(),
@@ -63,13 +62,13 @@ impl From<std::process::Child> for Process {
     }
 }
 
-impl Process {
-    /// Its number, its own until [`Process::wait`] has returned.
+impl ChildProcess {
+    /// The pid, which cannot be reused until [`ChildProcess::wait`] has returned.
     pub(crate) fn id(&self) -> u32 {
         self.pid
     }
 
-    /// Waits for its end and reaps it.
+    /// Waits for the child to exit, and reaps it.
     pub(crate) fn wait(&mut self) -> io::Result<ExitStatus> {
         let pid = libc::pid_t::try_from(self.pid).unwrap_or(libc::pid_t::MAX);
         let mut status = 0;
@@ -86,189 +85,228 @@ impl Process {
     }
 }
 
-/// Starts a program; returns when it is executed.
+/// Starts a program, and returns when the child has executed it.
 pub(crate) fn launch(
-    image: &Image,
+    spec: &ExecSpec,
     baseline: &'static Baseline,
-    part: Part,
-) -> io::Result<Process> {
-    if part.user.is_some() {
-        return fork(image, baseline, part);
+    setup: ChildSetup,
+) -> io::Result<ChildProcess> {
+    if setup.user.is_some() {
+        return fork(spec, baseline, setup);
     }
-    let (stdin, to_stdin) = if image.reads {
-        let (reads, writes) = pipe2(OFlag::O_CLOEXEC)?;
-        (reads, Some(writes))
+    let (stdin, to_stdin) = if spec.has_stdin {
+        let (read_end, write_end) = pipe2(OFlag::O_CLOEXEC)?;
+        (read_end, Some(write_end))
     } else {
         (File::open("/dev/null")?.into(), None)
     };
     let (from_stdout, stdout) = pipe2(OFlag::O_CLOEXEC)?;
     let (from_stderr, stderr) = pipe2(OFlag::O_CLOEXEC)?;
     let files = [stdin.as_raw_fd(), stdout.as_raw_fd(), stderr.as_raw_fd()];
-    let pid = borrow(&Words::of(image)?, files, baseline, part)?;
-    Ok(Process { pid, stdin: to_stdin, stdout: Some(from_stdout), stderr: Some(from_stderr) })
+    let pid = clone_and_exec(&ExecStrings::of(spec)?, files, baseline, setup)?;
+    Ok(ChildProcess { pid, stdin: to_stdin, stdout: Some(from_stdout), stderr: Some(from_stderr) })
 }
 
-fn fork(image: &Image, baseline: &'static Baseline, part: Part) -> io::Result<Process> {
-    let mut command = Command::new(&image.program);
-    command.args(&image.args).env_clear().envs(&image.env);
-    command.stdin(if image.reads { Stdio::piped() } else { Stdio::null() });
+fn fork(
+    spec: &ExecSpec,
+    baseline: &'static Baseline,
+    setup: ChildSetup,
+) -> io::Result<ChildProcess> {
+    let mut command = Command::new(&spec.program);
+    command.args(&spec.args).env_clear().envs(&spec.env);
+    command.stdin(if spec.has_stdin { Stdio::piped() } else { Stdio::null() });
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    isolate(&mut command, baseline, part);
-    command.spawn().map(Process::from)
+    isolate(&mut command, baseline, setup);
+    command.spawn().map(ChildProcess::from)
 }
 
-/// An image as the kernel takes it.
-struct Words {
+/// An [`ExecSpec`] as C strings.
+struct ExecStrings {
     args: Vec<CString>,
     env: Vec<CString>,
 }
 
-impl Words {
-    fn of(image: &Image) -> io::Result<Self> {
-        let program = std::iter::once(&image.program);
-        let args = program.chain(&image.args).map(|word| CString::new(word.as_bytes()));
+impl ExecStrings {
+    fn of(spec: &ExecSpec) -> io::Result<Self> {
+        let program = std::iter::once(&spec.program);
+        let args = program.chain(&spec.args).map(|string| CString::new(string.as_bytes()));
         let pair = |(name, value): (&OsString, &OsString)| {
             let parts: [&OsStr; 3] = [name, OsStr::new("="), value];
             CString::new(parts.map(OsStrExt::as_bytes).concat())
         };
-        let env = image.env.iter().map(pair).collect::<Result<_, _>>()?;
+        let env = spec.env.iter().map(pair).collect::<Result<_, _>>()?;
         Ok(Self { args: args.collect::<Result<_, _>>()?, env })
     }
 }
 
-/// Pointers to these, and the one that ends them.
-fn pointers<'a>(words: impl Iterator<Item = &'a CStr>) -> Vec<*const c_char> {
-    words.map(CStr::as_ptr).chain([std::ptr::null()]).collect()
+/// A null-terminated array of pointers, as execve(2) takes it.
+fn pointers<'a>(strings: impl Iterator<Item = &'a CStr>) -> Vec<*const c_char> {
+    strings.map(CStr::as_ptr).chain([std::ptr::null()]).collect()
 }
 
-/// What the child reads of its parent's memory, and the one number that it writes.
-struct Errand {
+/// What the child reads from its parent's memory, and the one field that it writes.
+struct CloneContext {
     args: Vec<*const c_char>,
-    /// For the shell, should the program be a script that names nobody.
+    /// The arguments for [`SHELL`], in case the program is a script without a `#!` line.
     script: Vec<*const c_char>,
     env: Vec<*const c_char>,
     files: [RawFd; 3],
     baseline: &'static Baseline,
-    part: Part,
-    /// Why nothing was executed; 0: it was.
+    setup: ChildSetup,
+    /// Set by the child if it fails to execute the program.
     errno: c_int,
 }
 
-/// The child borrows our memory until it executes; its number.
-fn borrow(
-    words: &Words,
+/// Starts a child that shares this process's memory until its exec, and returns its pid.
+fn clone_and_exec(
+    strings: &ExecStrings,
     files: [RawFd; 3],
     baseline: &'static Baseline,
-    part: Part,
+    setup: ChildSetup,
 ) -> io::Result<u32> {
-    let args = words.args.iter().map(CString::as_c_str);
+    let args = strings.args.iter().map(CString::as_c_str);
     let script = std::iter::once(SHELL).chain(args.clone());
-    let mut errand = Errand {
+    let mut context = CloneContext {
         args: pointers(args),
         script: pointers(script),
-        env: pointers(words.env.iter().map(CString::as_c_str)),
+        env: pointers(strings.env.iter().map(CString::as_c_str)),
         files,
         baseline,
-        part,
+        setup,
         errno: 0,
     };
-    let mut stack = Vec::<u128>::with_capacity(STACK / size_of::<u128>());
-    let errand = &raw mut errand;
-    // SAFETY: this thread stands still until the child has executed or ended, so
-    // the errand and the stack outlive its use of them; the top of the stack is
-    // aligned as its elements are, and it grows down from there. All signals are
-    // blocked meanwhile: no handler of ours runs in the child.
+    let mut stack = Vec::<u128>::with_capacity(CHILD_STACK_BYTES / size_of::<u128>());
+    let context = &raw mut context;
+    // SAFETY: this thread is suspended until the child has executed or exited, so the context and
+    // the stack outlive the child's use of them. The top of the stack is aligned as its elements
+    // are, and the stack grows down from there. All signals are blocked meanwhile, so none of this
+    // process's handlers runs in the child.
     let (pid, errno) = unsafe {
         let (mut all, mut before) = (MaybeUninit::zeroed(), MaybeUninit::zeroed());
         libc::sigfillset(all.as_mut_ptr());
         libc::pthread_sigmask(libc::SIG_SETMASK, all.as_ptr(), before.as_mut_ptr());
         let top = stack.as_mut_ptr().add(stack.capacity()).cast();
         let flags = libc::CLONE_VM | libc::CLONE_VFORK | libc::SIGCHLD;
-        let pid = libc::clone(run_errand, top, flags, errand.cast());
+        let pid = libc::clone(child_main, top, flags, context.cast());
         let failed = io::Error::last_os_error().raw_os_error().unwrap_or(libc::EAGAIN);
         libc::pthread_sigmask(libc::SIG_SETMASK, before.as_ptr(), std::ptr::null_mut());
-        (pid, if pid < 0 { failed } else { (&raw const (*errand).errno).read_volatile() })
+        (pid, if pid < 0 { failed } else { (&raw const (*context).errno).read_volatile() })
     };
     let child = u32::try_from(pid).map_err(|_| io::Error::from_raw_os_error(errno))?;
     if errno != 0 {
-        let mut ended = Process { pid: child, stdin: None, stdout: None, stderr: None };
-        let _ = ended.wait();
+        let mut failed_child = ChildProcess { pid: child, stdin: None, stdout: None, stderr: None };
+        let _ = failed_child.wait();
         return Err(io::Error::from_raw_os_error(errno));
     }
     Ok(child)
 }
 
-/// The child's life before its program: it comes back only if there is none.
-extern "C" fn run_errand(errand: *mut c_void) -> c_int {
-    // SAFETY: `borrow` has given it, and waits.
-    let errand = unsafe { &mut *errand.cast::<Errand>() };
-    let error = execute(errand);
-    errand.errno = error.raw_os_error().unwrap_or(libc::EIO);
+/// The child's entry point. It returns only if the exec fails.
+extern "C" fn child_main(context: *mut c_void) -> c_int {
+    // SAFETY: `clone_and_exec` has passed this pointer, and is suspended.
+    let context = unsafe { &mut *context.cast::<CloneContext>() };
+    let error = exec_in_child(context);
+    context.errno = error.raw_os_error().unwrap_or(libc::EIO);
     127
 }
 
-fn execute(errand: &Errand) -> io::Error {
-    // SAFETY: plain system calls. Pipes and files have numbers from 3: the standard
-    // library sees to it that 0 to 2 are taken.
+fn exec_in_child(context: &CloneContext) -> io::Error {
+    // SAFETY: plain system calls. The pipes and files have descriptors from 3, because the standard
+    // library ensures that 0 to 2 are open.
     let moved = unsafe {
         libc::setpgid(0, 0) == 0
-            && (0..).zip(errand.files).all(|(to, from)| libc::dup2(from, to) == to)
+            && (0..).zip(context.files).all(|(to, from)| libc::dup2(from, to) == to)
     };
     if !moved {
         return io::Error::last_os_error();
     }
-    let ready =
-        become_child(errand.baseline).and_then(|()| errand.part.place.map_or(Ok(()), write_down));
+    let ready = restore_baseline(context.baseline)
+        .and_then(|()| context.setup.slot.map_or(Ok(()), register_in_child));
     if let Err(error) = ready {
         return error;
     }
-    // SAFETY: each list ends with a null pointer, and its words with a NUL.
+    // SAFETY: each list ends with a null pointer, and each of its strings with a NUL.
     unsafe {
-        libc::execve(errand.args[0], errand.args.as_ptr(), errand.env.as_ptr());
+        libc::execve(context.args[0], context.args.as_ptr(), context.env.as_ptr());
         let error = io::Error::last_os_error();
         if error.raw_os_error() != Some(libc::ENOEXEC) {
             return error;
         }
-        libc::execve(SHELL.as_ptr(), errand.script.as_ptr(), errand.env.as_ptr());
+        libc::execve(SHELL.as_ptr(), context.script.as_ptr(), context.env.as_ptr());
     }
     io::Error::last_os_error()
 }
 
-/// What children inherit: this process as it was before it took a scheduling
-/// class, locked memory, lowered its OOM score or set a umask.
+/// The settings that children inherit: those that this process had before it changed its scheduling
+/// policy, locked memory, lowered its OOM score or set a umask.
 #[derive(Clone, Debug)]
 pub(crate) struct Baseline {
-    pub(crate) policy: i32,
-    pub(crate) priority: i32,
-    pub(crate) nice: i32,
-    pub(crate) oom_score_adj: Vec<u8>,
-    pub(crate) limits: Vec<(u32, u64, u64)>,
-    pub(crate) umask: u32,
+    policy: i32,
+    priority: i32,
+    nice: i32,
+    oom_score_adj: Vec<u8>,
+    /// Each resource with its soft and hard limit.
+    limits: Vec<(u32, u64, u64)>,
+    umask: u32,
 }
 
-/// Arranges that the child is what this process was when `baseline` was taken:
-/// scheduling class, nice value, OOM score, limits, umask; in a process group of its own,
-/// with no signal blocked and no descriptor but the three standard ones.
-pub(crate) fn isolate(command: &mut Command, baseline: &'static Baseline, part: Part) {
+/// How many resource limits Linux has.
+const RLIMITS: u32 = 16;
+
+impl Baseline {
+    /// Captures the current settings. The result is leaked, because children read it before their
+    /// exec, where nothing may be allocated or freed.
+    pub(crate) fn capture() -> io::Result<&'static Self> {
+        let (policy, priority) = sys::scheduler()?;
+        let limits = (0..RLIMITS).filter_map(|resource| {
+            let (soft, hard) = sys::limit(resource).ok()?;
+            Some((resource, soft, hard))
+        });
+        Ok(Box::leak(Box::new(Self {
+            policy,
+            priority,
+            nice: sys::nice(),
+            oom_score_adj: std::fs::read("/proc/self/oom_score_adj").unwrap_or(b"0\n".to_vec()),
+            limits: limits.collect(),
+            umask: sys::umask(),
+        })))
+    }
+
+    /// A copy with normal scheduling. The priority that an administrator gives to the cluster must
+    /// not pass to agents and the services that they start, which could then starve it.
+    pub(crate) fn for_agents(&self) -> &'static Self {
+        Box::leak(Box::new(Self {
+            policy: libc::SCHED_OTHER,
+            priority: 0,
+            nice: 0,
+            ..self.clone()
+        }))
+    }
+}
+
+/// Makes `command` restore the scheduling policy, nice value, OOM score, limits and umask of
+/// `baseline`. The child gets its own process group, no blocked signals, and only the three
+/// standard descriptors.
+fn isolate(command: &mut Command, baseline: &'static Baseline, setup: ChildSetup) {
     command.process_group(0);
     // SAFETY: the closure runs between fork and exec of a process that may have
     // threads: it only makes async-signal-safe calls and allocates nothing.
     unsafe {
         command.pre_exec(move || {
-            become_child(baseline)?;
-            part.user.map_or(Ok(()), become_user)?;
-            part.place.map_or(Ok(()), write_down)
+            restore_baseline(baseline)?;
+            setup.user.map_or(Ok(()), become_user)?;
+            setup.slot.map_or(Ok(()), register_in_child)
         });
     }
 }
 
-/// As [`isolate`], but for a daemon that outlives this one: in a session of its
-/// own, as that user with his groups.
+/// Like [`isolate`], for a daemon that outlives this one. It gets its own session, and the user and
+/// groups of `account`.
 pub(crate) fn detach(command: &mut Command, baseline: &'static Baseline, account: Option<Account>) {
     // SAFETY: as in `isolate`; the account is only read.
     unsafe {
         command.pre_exec(move || {
-            become_child(baseline)?;
+            restore_baseline(baseline)?;
             libc::setsid();
             account.as_ref().map_or(Ok(()), become_account)
         });
@@ -286,13 +324,13 @@ fn become_account(account: &Account) -> io::Result<()> {
     if done { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
-/// What a child has besides what all have.
+/// The settings that differ between children.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Part {
-    /// Whose it becomes.
+pub(crate) struct ChildSetup {
+    /// The user to switch to.
     pub(crate) user: Option<User>,
-    /// Where it is written down.
-    pub(crate) place: Option<Place>,
+    /// The slot of the child registry that the child must fill in.
+    pub(crate) slot: Option<SlotLocation>,
 }
 
 /// Runs in the child.
@@ -306,31 +344,30 @@ fn become_user(user: User) -> io::Result<()> {
     if done { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
-/// Runs in the child: its group is in the book, and then its parent is looked
-/// at. One whose parent has gone meanwhile may have been overlooked by the
-/// parent's next life, and executes nothing.
-fn write_down(place: Place) -> io::Result<()> {
+/// Runs in the child: writes its process group to the registry, and then checks that its parent is
+/// alive. If the parent has died, the parent's next run may have read the registry before this
+/// write, so the child exits without executing the program.
+fn register_in_child(slot: SlotLocation) -> io::Result<()> {
     // SAFETY: plain system calls on a live buffer.
     unsafe {
         let (group, session) = (libc::getpid(), libc::getsid(0));
-        let head =
-            crate::leftovers::head(group.cast_unsigned(), session.cast_unsigned(), own_start());
-        let written = libc::pwrite(place.fd, head.as_ptr().cast(), head.len(), place.offset);
-        if usize::try_from(written) != Ok(head.len()) {
+        let header = slot_header(group.cast_unsigned(), session.cast_unsigned(), own_start_time());
+        let written = libc::pwrite(slot.fd, header.as_ptr().cast(), header.len(), slot.offset);
+        if usize::try_from(written) != Ok(header.len()) {
             return Err(io::Error::last_os_error());
         }
-        if libc::getppid() != place.parent {
+        if libc::getppid() != slot.parent {
             libc::_exit(1);
         }
     }
     Ok(())
 }
 
-/// Runs in the child: when it started, in the clock ticks of `/proc/self/stat`.
+/// Runs in the child: returns its start time, in the clock ticks of `/proc/self/stat`.
 ///
 /// # Safety
 /// None beyond the kernel's: async-signal-safe calls on live data.
-unsafe fn own_start() -> u64 {
+unsafe fn own_start_time() -> u64 {
     let mut text = [0_u8; 512];
     // SAFETY: the path ends in NUL and the buffer is live.
     let len = unsafe {
@@ -340,16 +377,16 @@ unsafe fn own_start() -> u64 {
         usize::try_from(len).unwrap_or(0)
     };
     let end = text[..len].iter().rposition(|byte| *byte == b')').unwrap_or(0);
-    // State is the first behind the name, the start time the twentieth.
+    // The start time is the twentieth field after the process name.
     let field = text[end..len].split(|byte| *byte == b' ').nth(20).unwrap_or_default();
     field.iter().fold(0, |number: u64, digit| {
         number.wrapping_mul(10).wrapping_add(u64::from(digit.wrapping_sub(b'0')))
     })
 }
 
-/// Runs in the child; see [`isolate`]. What the child may be denied (raising a
-/// limit back as an ordinary user) is no reason not to run it.
-fn become_child(baseline: &Baseline) -> io::Result<()> {
+/// Runs in the child; see [`isolate`]. Errors are ignored, because a setting that cannot be
+/// restored, such as a higher limit for an ordinary user, is no reason not to run the program.
+fn restore_baseline(baseline: &Baseline) -> io::Result<()> {
     let param = libc::sched_param { sched_priority: baseline.priority };
     // SAFETY: plain system calls with pointers to live data.
     unsafe {
@@ -361,7 +398,7 @@ fn become_child(baseline: &Baseline) -> io::Result<()> {
             libc::setrlimit(*resource, &limit);
         }
         libc::umask(baseline.umask);
-        // First, or a handler of this process would run in the child.
+        // Reset the handlers before unblocking, or one of the daemon's could run in the child.
         for signal in 1..=libc::SIGSYS {
             libc::signal(signal, libc::SIG_DFL);
         }
@@ -385,8 +422,7 @@ unsafe fn write_file(path: &CStr, bytes: &[u8]) {
     }
 }
 
-/// Marks every descriptor from 3 so that exec closes it: also those that the
-/// daemon itself inherited from a careless parent.
+/// Sets close-on-exec on every descriptor from 3, including those that the daemon itself inherited.
 fn close_others_on_exec() -> io::Result<()> {
     const CLOSE_RANGE_CLOEXEC: libc::c_ulong = 4;
     let (first, last) = (3 as libc::c_ulong, libc::c_ulong::from(u32::MAX));
@@ -394,6 +430,7 @@ fn close_others_on_exec() -> io::Result<()> {
     if unsafe { libc::syscall(libc::SYS_close_range, first, last, CLOSE_RANGE_CLOEXEC) } == 0 {
         return Ok(());
     }
+    // Older kernels lack this call or its flag.
     for fd in 3..65_536 {
         // SAFETY: plain numbers; a closed descriptor is EBADF, which is fine.
         unsafe { libc::fcntl(fd, libc::F_SETFD, libc::FD_CLOEXEC) };

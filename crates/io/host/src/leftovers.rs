@@ -1,17 +1,18 @@
-//! What a daemon that was killed has left running, and its end.
+//! Kills the agents that a killed daemon has left running.
 //!
-//! A child that asks for it ([`sansio::edge::Care::recorded_as`]) writes its
-//! process group into a slot of a file before it executes its program, and goes
-//! on only when its parent is still there: so whoever opens the file after the
-//! parent's death finds every group that may still do anything. The next life
-//! of the daemon ends them all before it serves anybody ([`Book::open`]).
+//! A child with a [`sansio::edge::SpawnOptions::registry_name`] writes its process group into a
+//! slot of the *child registry* file before it executes its program. It continues only if its
+//! parent is still alive. A process that opens the file after the parent's death therefore finds
+//! every group that can still act. The daemon's next run kills them all before it serves any client
+//! ([`ChildRegistry::open`]).
 //!
 //! ```text
 //!   slot, 128 bytes:  u32 group | u32 session | u64 start time of its leader | name, NUL-padded
 //! ```
 //!
-//! A group that has lost its leader keeps its number from being given away, so
-//! a leader of that number with another start time means that the group is gone.
+//! The kernel does not reuse a pid while a process group has that ID, even if the group has lost
+//! its leader. A process with that pid and another start time therefore proves that the group is
+//! gone.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -29,51 +30,52 @@ use sansio::mutant;
 
 use crate::sys;
 
-const SLOT: usize = 128;
-const HEAD: usize = 16;
-/// How many slots get their space at the start.
+const SLOT_LEN: usize = 128;
+const HEADER_LEN: usize = 16;
+/// How many slots are allocated at startup.
 const PREALLOCATED: usize = 512;
-/// Between looks at what was killed.
-const LOOK: Duration = Duration::from_millis(5);
-/// Between lines about what does not die.
-const SAY: Duration = Duration::from_secs(10);
+/// How often the killed processes are checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// How often an error is logged while killed processes do not exit.
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The file of a daemon's children.
+/// The file that lists a daemon's running children.
 #[derive(Debug)]
-pub(crate) struct Book {
+pub(crate) struct ChildRegistry {
     file: File,
-    /// Slots that nobody uses, and how many there are.
+    /// The numbers of the free slots, and how many slots have been handed out in total.
     free: Mutex<(Vec<u64>, u64)>,
-    /// Whether the last slot could not be written.
+    /// Whether the last slot could not be written. This limits the warning to the first failure.
     is_failing: AtomicBool,
 }
 
-/// A child's place in the book; it is empty again when this goes.
+/// A child's slot in the registry. Dropping it clears the slot.
 #[derive(Debug)]
 pub(crate) struct Slot {
-    book: &'static Book,
+    registry: &'static ChildRegistry,
     number: u64,
 }
 
-/// What is written of a group.
+/// A process group as a slot describes it. `started` is the start time of its leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Entry {
+struct RegisteredGroup {
     group: i32,
     session: i32,
     started: u64,
     name: String,
 }
 
-impl Book {
+impl ChildRegistry {
     /// Opens the registry. If that fails, agents run without it.
     pub(crate) fn open_or_warn(path: &Path) -> Option<&'static Self> {
         let failed = |why: &io::Error| warn_unregistered(&format!("{}: {why}", path.display()));
         Self::open(path).inspect_err(failed).ok()
     }
 
-    /// [EXE-5] Opens the book and ends what stands in it; returns when nothing of
-    /// it runs any more. What cannot be killed is waited for: to answer for it
-    /// would be to lie.
+    /// [EXE-5] Opens the registry and kills the process groups that it lists.
+    ///
+    /// This returns only when all of them have exited, however long that takes. Until then, any
+    /// status that the daemon reported for their resources could be false.
     pub(crate) fn open(path: &Path) -> io::Result<&'static Self> {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(false);
@@ -85,16 +87,16 @@ impl Book {
                 break;
             }
             if mutant::active("EXE-5/weaken") {
-                // The agent alone, and not what it has started.
+                // Kill only the agent, and not the processes that it has started.
                 let _ = nix::sys::signal::kill(Pid::from_raw(entry.group), Signal::SIGKILL);
                 continue;
             }
-            entry.end();
+            entry.kill_all();
         }
         let file = file?;
-        // Overwriting keeps the space that the file has, which a full file system would not
-        // give back. If there is none, each child tries again.
-        let len = usize::try_from(file.metadata()?.len()).unwrap_or(0).max(PREALLOCATED * SLOT);
+        // Overwrite instead of truncating, because a full file system would not return the freed
+        // space. If there is no space now, each child tries again.
+        let len = usize::try_from(file.metadata()?.len()).unwrap_or(0).max(PREALLOCATED * SLOT_LEN);
         if file.write_all_at(&vec![0; len], 0).is_err() {
             tracing::debug!("Cannot preallocate {}", path.display());
         }
@@ -102,7 +104,8 @@ impl Book {
         Ok(Box::leak(Box::new(Self { file, free: Mutex::default(), is_failing })))
     }
 
-    /// A place for a child that is about to be started. None: it has to run without one.
+    /// Reserves a slot for a child that is about to be started. With `None`, the child has to run
+    /// unregistered.
     pub(crate) fn reserve(&'static self, name: &str) -> Option<Slot> {
         let mut free = self.free.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let number = free.0.pop().unwrap_or_else(|| {
@@ -110,10 +113,10 @@ impl Book {
             free.1 - 1
         });
         drop(free);
-        let slot = Slot { book: self, number };
-        let mut text = [0; SLOT];
-        let len = name.len().min(SLOT - HEAD);
-        text[HEAD..HEAD + len].copy_from_slice(&name.as_bytes()[..len]);
+        let slot = Slot { registry: self, number };
+        let mut text = [0; SLOT_LEN];
+        let len = name.len().min(SLOT_LEN - HEADER_LEN);
+        text[HEADER_LEN..HEADER_LEN + len].copy_from_slice(&name.as_bytes()[..len]);
         let written = self.file.write_all_at(&text, slot.offset());
         let was_failing = self.is_failing.swap(written.is_err(), Ordering::Relaxed);
         if let (Err(why), false) = (&written, was_failing) {
@@ -132,130 +135,135 @@ fn warn_unregistered(why: &str) {
 
 impl Slot {
     fn offset(&self) -> u64 {
-        self.number * SLOT as u64
+        self.number * SLOT_LEN as u64
     }
 
-    /// Where the child writes, and which parent it must still have.
-    pub(crate) fn place(&self) -> Place {
+    pub(crate) fn location(&self) -> SlotLocation {
         let parent = i32::try_from(std::process::id()).unwrap_or(-1);
         let offset = i64::try_from(self.offset()).unwrap_or(i64::MAX);
-        Place { fd: self.book.file.as_raw_fd(), offset, parent }
+        SlotLocation { fd: self.registry.file.as_raw_fd(), offset, parent }
     }
 }
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        // If it fails the group is gone anyway, and the next life finds nobody.
-        let _ = self.book.file.write_all_at(&[0; SLOT], self.offset());
-        let mut free = self.book.free.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+        // If this fails, the entry names a group that has exited, which the next run ignores.
+        let _ = self.registry.file.write_all_at(&[0; SLOT_LEN], self.offset());
+        let mut free = self.registry.free.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         free.0.push(self.number);
     }
 }
 
-/// For the child, between fork and exec.
+/// What a child needs between fork and exec to fill in its slot, and the pid that its parent must
+/// still have.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Place {
+pub(crate) struct SlotLocation {
     pub(crate) fd: RawFd,
     pub(crate) offset: i64,
     pub(crate) parent: i32,
 }
 
-/// What a child writes of itself.
-pub(crate) fn head(group: u32, session: u32, started: u64) -> [u8; HEAD] {
-    let mut head = [0; HEAD];
-    head[..4].copy_from_slice(&group.to_ne_bytes());
-    head[4..8].copy_from_slice(&session.to_ne_bytes());
-    head[8..].copy_from_slice(&started.to_ne_bytes());
-    head
+/// Encodes the part of a slot that the child writes.
+pub(crate) fn slot_header(group: u32, session: u32, started: u64) -> [u8; HEADER_LEN] {
+    let mut header = [0; HEADER_LEN];
+    header[..4].copy_from_slice(&group.to_ne_bytes());
+    header[4..8].copy_from_slice(&session.to_ne_bytes());
+    header[8..].copy_from_slice(&started.to_ne_bytes());
+    header
 }
 
-fn entries(bytes: &[u8]) -> Vec<Entry> {
-    bytes.chunks_exact(SLOT).filter_map(Entry::read).collect()
+fn entries(bytes: &[u8]) -> Vec<RegisteredGroup> {
+    bytes.chunks_exact(SLOT_LEN).filter_map(RegisteredGroup::read).collect()
 }
 
-impl Entry {
+impl RegisteredGroup {
     fn read(slot: &[u8]) -> Option<Self> {
         let number = |at: usize| Some(i32::from_ne_bytes(slot.get(at..at + 4)?.try_into().ok()?));
-        let started = u64::from_ne_bytes(slot.get(8..HEAD)?.try_into().ok()?);
-        let name = slot.get(HEAD..)?.split(|byte| *byte == 0).next().unwrap_or_default();
+        let started = u64::from_ne_bytes(slot.get(8..HEADER_LEN)?.try_into().ok()?);
+        let name = slot.get(HEADER_LEN..)?.split(|byte| *byte == 0).next().unwrap_or_default();
         let name = String::from_utf8_lossy(name).into_owned();
-        // 0 and 1 would be this process's own group and everybody.
+        // As targets of a signal, group 0 is this process's own and group 1 is all processes.
         let group = number(0).filter(|group| *group > 1)?;
         Some(Self { group, session: number(4)?, started, name })
     }
 
-    /// Ends its processes, and what they have started, in whatever group or session that is by
-    /// now: `su` and `setsid` make others. All are stopped first until nobody new appears, or
-    /// one could begin another while its parent dies.
-    fn end(&self) {
-        let (begun, mut said) = (Instant::now(), None::<Instant>);
-        let mut family = BTreeMap::new();
-        let mut ended = 0;
+    /// Kills the group's processes and their descendants, and waits until they have exited.
+    ///
+    /// Descendants may be in other groups or sessions, for example after `su` or `setsid`. All
+    /// processes are first stopped, until no new one appears. Otherwise one could fork while its
+    /// parent dies, and the new process would not be found.
+    fn kill_all(&self) {
+        let (killed_at, mut logged_at) = (Instant::now(), None::<Instant>);
+        let mut victims = BTreeMap::new();
+        let mut killed = 0;
         loop {
-            let known = family.len();
+            let known = victims.len();
             let all = processes();
-            self.join(&all, &mut family);
-            let signal = if family.len() > known { Signal::SIGSTOP } else { Signal::SIGKILL };
-            family
-                .retain(|pid, started| all.get(pid).is_some_and(|stat| stat.acts_since(*started)));
-            if family.is_empty() {
+            self.collect_victims(&all, &mut victims);
+            let signal = if victims.len() > known { Signal::SIGSTOP } else { Signal::SIGKILL };
+            victims.retain(|pid, started| {
+                all.get(pid).is_some_and(|stat| stat.is_alive_since(*started))
+            });
+            if victims.is_empty() {
                 break;
             }
-            ended = ended.max(family.len());
-            family.iter().for_each(|(pid, started)| send(*pid, *started, signal));
-            if said.is_none_or(|said| said.elapsed() >= SAY) && begun.elapsed() >= SAY {
-                said = Some(Instant::now());
+            killed = killed.max(victims.len());
+            victims.iter().for_each(|(pid, started)| signal_process(*pid, *started, signal));
+            if logged_at.is_none_or(|logged_at| logged_at.elapsed() >= LOG_INTERVAL)
+                && killed_at.elapsed() >= LOG_INTERVAL
+            {
+                logged_at = Some(Instant::now());
                 tracing::error!(
                     "{} is still running in process group {} although it was killed {} s ago. \
                      Waiting for it to exit, because no action on {} is safe until then",
                     self.name,
                     self.group,
-                    begun.elapsed().as_secs(),
+                    killed_at.elapsed().as_secs(),
                     self.name
                 );
             }
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         }
-        if ended > 0 {
+        if killed > 0 {
             tracing::warn!(
                 "Killed the processes that a previous run of this daemon left behind for {}: \
-                 {ended} in process group {}",
+                 {killed} in process group {}",
                 self.name,
                 self.group
             );
         }
     }
 
-    /// Adds those of the group that can still do something, and their descendants, each with the
-    /// time when it started.
-    fn join(&self, all: &BTreeMap<i32, Stat>, family: &mut BTreeMap<i32, u64>) {
+    /// Adds the group's live processes and their descendants to `victims`, each with its start
+    /// time.
+    fn collect_victims(&self, all: &BTreeMap<i32, ProcStat>, victims: &mut BTreeMap<i32, u64>) {
         if all.get(&self.group).is_some_and(|leader| leader.started != self.started) {
             return;
         }
         loop {
-            let is_new = |(pid, stat): &(&i32, &Stat)| {
+            let is_new = |(pid, stat): &(&i32, &ProcStat)| {
                 let is_member = stat.group == self.group && stat.session == self.session;
-                (is_member || family.contains_key(&stat.parent))
-                    && stat.acts_since(stat.started)
+                (is_member || victims.contains_key(&stat.parent))
+                    && stat.is_alive_since(stat.started)
                     && stat.started >= self.started
-                    && !family.contains_key(pid)
+                    && !victims.contains_key(pid)
             };
             let more: Vec<(i32, u64)> =
                 all.iter().filter(is_new).map(|(pid, stat)| (*pid, stat.started)).collect();
             if more.is_empty() {
                 return;
             }
-            family.extend(more);
+            victims.extend(more);
         }
     }
 }
 
-/// Sends it to this process, and to no other that has got its number meanwhile.
-fn send(pid: i32, started: u64, signal: Signal) {
+/// Signals the process that has this pid and start time, and no other that has reused the pid.
+fn signal_process(pid: i32, started: u64, signal: Signal) {
     let Ok(process) = u32::try_from(pid).map_err(io::Error::other).and_then(sys::pidfd_open) else {
         return; // It is gone.
     };
-    if Stat::of(pid).is_some_and(|stat| stat.started == started)
+    if ProcStat::of(pid).is_some_and(|stat| stat.started == started)
         && let Err(why) = sys::pidfd_signal(process.as_fd(), signal as i32)
         && why.raw_os_error() != Some(libc::ESRCH)
     {
@@ -263,15 +271,15 @@ fn send(pid: i32, started: u64, signal: Signal) {
     }
 }
 
-/// All that run here.
-fn processes() -> BTreeMap<i32, Stat> {
-    let Ok(folder) = std::fs::read_dir("/proc") else { return BTreeMap::new() };
-    let numbers = folder.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    numbers.filter_map(|pid| Some((pid, Stat::of(pid)?))).collect()
+/// All processes in `/proc`, by pid.
+fn processes() -> BTreeMap<i32, ProcStat> {
+    let Ok(directory) = std::fs::read_dir("/proc") else { return BTreeMap::new() };
+    let numbers = directory.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    numbers.filter_map(|pid| Some((pid, ProcStat::of(pid)?))).collect()
 }
 
-/// What `/proc/PID/stat` says.
-struct Stat {
+/// The fields of `/proc/PID/stat` that are needed here.
+struct ProcStat {
     state: u8,
     parent: i32,
     group: i32,
@@ -279,10 +287,10 @@ struct Stat {
     started: u64,
 }
 
-impl Stat {
+impl ProcStat {
     fn of(pid: i32) -> Option<Self> {
         let text = std::fs::read(format!("/proc/{pid}/stat")).ok()?;
-        // The name may hold anything, also blanks and brackets.
+        // The name may contain any character, including spaces and parentheses.
         let end = text.iter().rposition(|byte| *byte == b')')?;
         let text = String::from_utf8_lossy(&text[end + 1..]).into_owned();
         let fields: Vec<&str> = text.split_ascii_whitespace().collect();
@@ -295,8 +303,8 @@ impl Stat {
         })
     }
 
-    /// Whether it is the one that started then, and can still do something.
-    fn acts_since(&self, started: u64) -> bool {
+    /// Whether this is the process that started at `started`, and it is not a zombie.
+    fn is_alive_since(&self, started: u64) -> bool {
         self.started == started && !matches!(self.state, b'Z' | b'X')
     }
 }
@@ -310,11 +318,11 @@ mod tests {
 
     #[test]
     fn what_a_child_writes_is_read() {
-        let mut slot = [0; SLOT];
-        slot[..HEAD].copy_from_slice(&head(4711, 12, 99));
-        slot[HEAD..HEAD + 2].copy_from_slice(b"db");
-        let entry = Entry { group: 4711, session: 12, started: 99, name: "db".into() };
-        let mut bytes = vec![0; SLOT];
+        let mut slot = [0; SLOT_LEN];
+        slot[..HEADER_LEN].copy_from_slice(&slot_header(4711, 12, 99));
+        slot[HEADER_LEN..HEADER_LEN + 2].copy_from_slice(b"db");
+        let entry = RegisteredGroup { group: 4711, session: 12, started: 99, name: "db".into() };
+        let mut bytes = vec![0; SLOT_LEN];
         bytes.extend(slot);
         bytes.extend([7; 5]);
         assert_eq!(entries(&bytes), [entry]);
@@ -323,43 +331,43 @@ mod tests {
     #[test]
     fn nobody_is_taken_for_everybody() {
         for group in [0, 1, u32::MAX] {
-            let mut slot = [0; SLOT];
-            slot[..HEAD].copy_from_slice(&head(group, 1, 1));
+            let mut slot = [0; SLOT_LEN];
+            slot[..HEADER_LEN].copy_from_slice(&slot_header(group, 1, 1));
             assert_eq!(entries(&slot), []);
         }
     }
 
-    fn family(entry: &Entry) -> BTreeMap<i32, u64> {
-        let mut family = BTreeMap::new();
-        entry.join(&processes(), &mut family);
-        family
+    fn victims(entry: &RegisteredGroup) -> BTreeMap<i32, u64> {
+        let mut victims = BTreeMap::new();
+        entry.collect_victims(&processes(), &mut victims);
+        victims
     }
 
-    /// An agent with children, one in a session of its own, stands in the book as its daemon has
-    /// left it; whoever opens the book finds none alive.
-    fn leftovers_end() {
+    /// Registers an agent with two children, one in its own session, as a killed daemon would leave
+    /// it. Asserts that opening the registry kills all three.
+    fn assert_leftovers_are_killed() {
         let mut agent = std::process::Command::new("/bin/sh");
         agent.args(["-c", "sleep 3600 >/dev/null & setsid sleep 3600 >/dev/null & echo; wait"]);
         let agent = agent.process_group(0).stdout(std::process::Stdio::piped());
         let mut agent = agent.spawn().expect("a shell");
-        let said = agent.stdout.as_mut().expect("piped").read(&mut [0]);
-        assert_eq!(said.expect("its child is there"), 1);
+        let read = agent.stdout.as_mut().expect("piped").read(&mut [0]);
+        assert_eq!(read.expect("its child is there"), 1);
         let group = i32::try_from(agent.id()).expect("a pid");
-        let Stat { session, started, .. } = Stat::of(group).expect("it runs");
-        let mut slot = [0; SLOT];
-        let head = head(group.cast_unsigned(), session.cast_unsigned(), started);
-        slot[..HEAD].copy_from_slice(&head);
-        let path = std::env::temp_dir().join(format!("leftovers-{group}"));
-        std::fs::write(&path, slot).expect("a book");
-        let family = family(&Entry { group, session, started, name: String::new() });
-        assert_eq!(family.len(), 3, "the agent and its children");
-        let opened = Book::open(&path).map(drop);
-        let _ = std::fs::remove_file(&path);
-        let acts = |(pid, started): &(&i32, &u64)| {
-            Stat::of(**pid).is_some_and(|stat| stat.acts_since(**started))
+        let ProcStat { session, started, .. } = ProcStat::of(group).expect("it runs");
+        let mut slot = [0; SLOT_LEN];
+        let slot_header = slot_header(group.cast_unsigned(), session.cast_unsigned(), started);
+        slot[..HEADER_LEN].copy_from_slice(&slot_header);
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let path = directory.path().join("registry");
+        std::fs::write(&path, slot).expect("a registry");
+        let victims = victims(&RegisteredGroup { group, session, started, name: String::new() });
+        assert_eq!(victims.len(), 3, "the agent and its children");
+        let opened = ChildRegistry::open(&path).map(drop);
+        let is_alive = |(pid, started): &(&i32, &u64)| {
+            ProcStat::of(**pid).is_some_and(|stat| stat.is_alive_since(**started))
         };
-        let left = family.iter().filter(acts).count();
-        family.iter().for_each(|(pid, started)| send(*pid, *started, Signal::SIGKILL));
+        let left = victims.iter().filter(is_alive).count();
+        victims.iter().for_each(|(pid, started)| signal_process(*pid, *started, Signal::SIGKILL));
         let _ = agent.wait();
         opened.expect("it can be opened");
         assert_eq!(left, 0, "processes of the agent that can still act");
@@ -367,7 +375,7 @@ mod tests {
 
     #[test]
     fn what_a_killed_daemon_has_left_ends_with_its_children() {
-        leftovers_end();
+        assert_leftovers_are_killed();
     }
 
     #[cfg(debug_assertions)]
@@ -375,7 +383,7 @@ mod tests {
     fn every_mutant_is_found() {
         for name in ["EXE-5/remove", "EXE-5/weaken"] {
             mutant::set(Some(name));
-            let found = std::panic::catch_unwind(leftovers_end).is_err();
+            let found = std::panic::catch_unwind(assert_leftovers_are_killed).is_err();
             mutant::set(None);
             assert!(found, "{name} survives");
         }
@@ -384,8 +392,13 @@ mod tests {
     #[test]
     fn a_number_that_was_given_away_is_left_alone() {
         let me = i32::try_from(std::process::id()).expect("a pid");
-        let stat = Stat::of(me).expect("this process");
-        let entry = |started| Entry { group: me, session: stat.session, started, name: "x".into() };
-        assert_eq!(family(&entry(stat.started - 1)).len(), 0, "another process had the number");
+        let stat = ProcStat::of(me).expect("this process");
+        let entry = |started| RegisteredGroup {
+            group: me,
+            session: stat.session,
+            started,
+            name: "x".into(),
+        };
+        assert_eq!(victims(&entry(stat.started - 1)).len(), 0, "another process had the number");
     }
 }

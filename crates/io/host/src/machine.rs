@@ -1,4 +1,4 @@
-//! The machine itself: how it is, its watchdog, its end.
+//! The local machine: reads its load, drives its watchdog device, and resets it.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
@@ -9,8 +9,8 @@ use sansio::edge::{Machine, Reset, Watchdog};
 
 use crate::sys;
 
-/// Reads load and memory from the kernel; None when it does not tell.
-pub(crate) fn read() -> Option<Machine> {
+/// Reads the load and memory use from `/proc`. Returns `None` if they cannot be read.
+pub(crate) fn read_load() -> Option<Machine> {
     let load = std::fs::read_to_string("/proc/loadavg").ok()?;
     let memory = std::fs::read_to_string("/proc/meminfo").ok()?;
     Some(Machine {
@@ -19,7 +19,7 @@ pub(crate) fn read() -> Option<Machine> {
     })
 }
 
-/// The third number, which has two decimals.
+/// Parses the 15-minute average, which is the third number in `/proc/loadavg` and has two decimals.
 fn load_hundredths(text: &str) -> Option<u32> {
     let (whole, decimals) = text.split_whitespace().nth(2)?.split_once('.')?;
     let decimals: u32 = format!("{decimals:0<2}").get(..2)?.parse().ok()?;
@@ -27,8 +27,8 @@ fn load_hundredths(text: &str) -> Option<u32> {
 }
 
 fn used_percent(text: &str) -> Option<u32> {
-    let kib = |wanted: &str| -> Option<u64> {
-        let line = text.lines().find_map(|line| line.strip_prefix(wanted)?.strip_prefix(':'))?;
+    let kib = |name: &str| -> Option<u64> {
+        let line = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?;
         line.split_whitespace().next()?.parse().ok()
     };
     let total = kib("MemTotal")?.checked_add(kib("SwapTotal")?)?;
@@ -36,20 +36,20 @@ fn used_percent(text: &str) -> Option<u32> {
     u32::try_from(total.checked_sub(free)?.checked_mul(100)?.checked_div(total)?).ok()
 }
 
-/// The machine's watchdog, while it is open. Dropping it without
-/// [`Watchdog::Close`] leaves it waiting: that is what it is for.
+/// The watchdog device, while it is open. Dropping it without [`WatchdogCommand::Close`]
+/// deliberately leaves it armed, so that a daemon that dies resets the machine.
 #[derive(Default)]
-pub(crate) struct Dog {
+pub(crate) struct WatchdogDevice {
     device: Option<File>,
 }
 
-impl Dog {
-    pub(crate) fn obey(&mut self, order: &Watchdog) {
-        let done = match order {
+impl WatchdogDevice {
+    pub(crate) fn apply(&mut self, command: &Watchdog) {
+        let done = match command {
             Watchdog::Open { device, timeout_s } => self.open(device, *timeout_s),
             Watchdog::SetTimeout { timeout_s } => self.set_timeout(*timeout_s),
             Watchdog::Tickle => self.write(b"\0"),
-            // The letter that drivers take for an end in good order.
+            // The "magic close" character disarms the watchdog.
             Watchdog::Close => {
                 let written = self.write(b"V");
                 self.device = None;
@@ -62,8 +62,9 @@ impl Dog {
     }
 
     fn open(&mut self, device: &str, timeout_s: u32) -> io::Result<()> {
-        let named = |error: io::Error| io::Error::new(error.kind(), format!("{device}: {error}"));
-        self.device = Some(OpenOptions::new().write(true).open(device).map_err(named)?);
+        let with_path =
+            |error: io::Error| io::Error::new(error.kind(), format!("{device}: {error}"));
+        self.device = Some(OpenOptions::new().write(true).open(device).map_err(with_path)?);
         tracing::info!("Watchdog {device} is now being tickled.");
         self.set_timeout(timeout_s)
     }
@@ -71,10 +72,10 @@ impl Dog {
     fn set_timeout(&mut self, timeout_s: u32) -> io::Result<()> {
         let Some(device) = &self.device else { return Ok(()) };
         match sys::set_watchdog_timeout(device.as_fd(), timeout_s) {
-            Ok(taken) if taken == timeout_s => Ok(()),
-            Ok(taken) => {
+            Ok(actual) if actual == timeout_s => Ok(()),
+            Ok(actual) => {
                 tracing::warn!(
-                    "The watchdog device uses a timeout of {taken} seconds instead of {timeout_s}"
+                    "The watchdog device uses a timeout of {actual} seconds instead of {timeout_s}"
                 );
                 Ok(())
             }
@@ -87,35 +88,36 @@ impl Dog {
     }
 }
 
-/// What the kernel does without asking anybody, letter by letter.
-const EMERGENCY_KEYS: &str = "/proc/sysrq-trigger";
-/// The first namespace of processes, by the number that the kernel fixes
-/// (`PROC_PID_INIT_INO`).
-const FIRST_NAMESPACE: &str = "pid:[4026531836]";
+/// A letter written to this file triggers the kernel's SysRq function of that name.
+const SYSRQ_TRIGGER: &str = "/proc/sysrq-trigger";
+/// The initial PID namespace, which has a fixed inode number (`PROC_PID_INIT_INO`).
+const INITIAL_PID_NAMESPACE: &str = "pid:[4026531836]";
 
-/// In a container the machine is somebody else's: there reboot(2) ends the
-/// container, and the kernel's keys would end everything.
-fn owns_machine() -> bool {
-    std::fs::read_link("/proc/self/ns/pid").is_ok_and(|space| space.as_os_str() == FIRST_NAMESPACE)
+/// Whether this process runs outside any container. In a container, reboot(2) ends only the
+/// container, but SysRq would take down its host.
+fn is_outside_container() -> bool {
+    std::fs::read_link("/proc/self/ns/pid")
+        .is_ok_and(|namespace| namespace.as_os_str() == INITIAL_PID_NAMESPACE)
 }
 
-/// How long disks have before the machine ends all the same.
-const FLUSH: std::time::Duration = std::time::Duration::from_secs(10);
+/// How long [`sync_disks`] waits.
+const SYNC_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
 
-/// Has the kernel write what it holds back; a disk that hangs is not waited for.
-pub(crate) fn flush() {
-    let (done, waits) = std::sync::mpsc::channel();
+/// Flushes the kernel's caches to disk. This runs on a thread with a timeout, because a disk may
+/// hang.
+pub(crate) fn sync_disks() {
+    let (done, finished) = std::sync::mpsc::channel();
     let sync = move || {
         nix::unistd::sync();
         let _ = done.send(());
     };
     let started = std::thread::Builder::new().name("sync".into()).spawn(sync);
-    if started.is_err() || waits.recv_timeout(FLUSH).is_err() {
+    if started.is_err() || finished.recv_timeout(SYNC_TIMEOUT).is_err() {
         tracing::warn!("Could not flush all data to disk in time");
     }
 }
 
-/// Ends the machine: nothing is flushed, since what would do it may hang.
+/// Reboots, powers off or crashes the machine. It flushes nothing, because that could hang.
 pub(crate) fn reset(how: Reset) {
     let (mode, key) = match how {
         Reset::Reboot => (RebootMode::RB_AUTOBOOT, None),
@@ -124,12 +126,12 @@ pub(crate) fn reset(how: Reset) {
         Reset::PowerOffNow => (RebootMode::RB_POWER_OFF, Some(b"o")),
         Reset::CrashNow => (RebootMode::RB_AUTOBOOT, Some(b"c")),
     };
-    if let Some(key) = key.filter(|_| owns_machine())
-        && let Err(error) = std::fs::write(EMERGENCY_KEYS, key)
+    if let Some(key) = key.filter(|_| is_outside_container())
+        && let Err(error) = std::fs::write(SYSRQ_TRIGGER, key)
     {
-        tracing::warn!("Cannot write to {EMERGENCY_KEYS}: {error}");
+        tracing::warn!("Cannot write to {SYSRQ_TRIGGER}: {error}");
     }
-    // It comes back only when the kernel refuses.
+    // reboot(2) returns only if it fails.
     let Err(errno) = reboot(mode);
     tracing::error!("Cannot reboot or power off this node ({how:?}): {errno}");
 }
@@ -137,7 +139,6 @@ pub(crate) fn reset(how: Reset) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::Scratch;
 
     #[test]
     fn the_kernel_s_files_are_read() {
@@ -146,21 +147,21 @@ mod tests {
         let memory = "MemTotal:  1000 kB\nMemFree: 250 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n";
         assert_eq!(used_percent(memory), Some(75));
         assert_eq!(used_percent("MemTotal: 0 kB\n"), None);
-        assert!(read().is_some_and(|machine| machine.memory_used_percent <= 100));
+        assert!(read_load().is_some_and(|machine| machine.memory_used_percent <= 100));
     }
 
     #[test]
     fn a_watchdog_hears_of_life_and_of_a_good_end() {
-        let dir = Scratch::new("watchdog");
+        let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("dog");
         std::fs::write(&path, "").unwrap();
-        let mut dog = Dog::default();
+        let mut watchdog = WatchdogDevice::default();
         let device = path.display().to_string();
-        dog.obey(&Watchdog::Tickle);
-        dog.obey(&Watchdog::Open { device, timeout_s: 6 });
-        dog.obey(&Watchdog::Tickle);
-        dog.obey(&Watchdog::Close);
-        dog.obey(&Watchdog::Tickle);
+        watchdog.apply(&Watchdog::Tickle);
+        watchdog.apply(&Watchdog::Open { device, timeout_s: 6 });
+        watchdog.apply(&Watchdog::Tickle);
+        watchdog.apply(&Watchdog::Close);
+        watchdog.apply(&Watchdog::Tickle);
         assert_eq!(std::fs::read(&path).unwrap(), b"\0V");
     }
 }

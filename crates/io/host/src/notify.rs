@@ -8,25 +8,23 @@ use std::{env, io};
 
 use crate::clock;
 
-/// What the service manager is told.
+/// A state that is reported to the service manager. The log shows its `Debug` text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum State {
-    /// Clients are served from now on.
+pub(crate) enum ServiceState {
+    /// The daemon serves clients.
     Ready,
-    /// The configuration is being read again; `Ready` follows.
+    /// The configuration is being reloaded. `Ready` follows.
     Reloading,
-    /// The daemon is on its way out.
     Stopping,
 }
 
-/// The service manager, if one started us and wants to know.
+/// The connection to the service manager. It does nothing if `NOTIFY_SOCKET` is not set.
 #[derive(Debug, Default)]
 pub(crate) struct Notifier {
     socket: Option<(UnixDatagram, SocketAddr)>,
 }
 
 impl Notifier {
-    /// Finds the service manager by the environment.
     pub(crate) fn from_env() -> io::Result<Self> {
         let Some(name) = env::var_os("NOTIFY_SOCKET").filter(|name| !name.is_empty()) else {
             return Ok(Self::default());
@@ -40,16 +38,16 @@ impl Notifier {
         Ok(Self { socket: Some((socket, to)) })
     }
 
-    /// Tells it. Never waits: a manager whose socket is full misses it.
-    pub(crate) fn tell(&self, state: State) {
+    /// Reports a state without blocking. The report is lost if the manager's socket is full.
+    pub(crate) fn notify(&self, state: ServiceState) {
         let Some((socket, to)) = &self.socket else { return };
         let text = match state {
-            State::Ready => "READY=1\n".to_string(),
-            State::Reloading => {
+            ServiceState::Ready => "READY=1\n".to_string(),
+            ServiceState::Reloading => {
                 // The manager compares this with its CLOCK_MONOTONIC.
                 format!("RELOADING=1\nMONOTONIC_USEC={}\n", clock::monotonic_us())
             }
-            State::Stopping => "STOPPING=1\n".to_string(),
+            ServiceState::Stopping => "STOPPING=1\n".to_string(),
         };
         if let Err(error) = socket.send_to_addr(text.as_bytes(), to) {
             tracing::warn!("Cannot notify the service manager of state {state:?}: {error}");

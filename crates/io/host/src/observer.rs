@@ -1,4 +1,4 @@
-//! The observation file: facts for the checkers, one line each.
+//! Writes the observation file, in which each line is a fact for the test checkers.
 
 use std::io;
 use std::path::Path;
@@ -9,32 +9,32 @@ use sansio::Now;
 use sansio::edge::Level;
 use sansio::observe::{Node, Observation};
 
-use crate::log::{Line, Observations, Sink};
+use crate::log::{LogLine, ObservationFile, Sink};
 
-/// The file behind its queue and thread, as a log's.
+/// The observation file is written through a queue and a thread, like a log.
 pub(crate) struct Observer {
     node: Node,
     sink: Sink,
 }
 
-/// Observations that may wait for the disk; more would be missed by every oracle.
-const QUEUE: usize = 65_536;
+/// How many observations may be queued. No checker would see one that is dropped.
+const MAX_QUEUED: usize = 65_536;
 
 impl Observer {
     pub(crate) fn start(path: &Path, node: Node) -> io::Result<Self> {
-        let medium = Observations { path: path.into(), node, file: None };
-        let sink = Sink::start("observations", Box::new(medium), QUEUE, u8::MAX)?;
+        let writer = ObservationFile { path: path.into(), node, file: None };
+        let sink = Sink::start("observations", Box::new(writer), MAX_QUEUED, u8::MAX)?;
         Ok(Self { node, sink })
     }
 
-    pub(crate) fn note(&self, now: Now, event: sansio::observe::Event) {
+    pub(crate) fn write(&self, now: Now, event: sansio::observe::Event) {
         let at = u64::try_from(now.wall.0).unwrap_or(0);
         let line = Observation { at, node: self.node, event }.to_string();
         let offset = now.utc_offset_s;
-        self.sink.offer(Arc::new(Line::at(now.wall, offset, Level::Trace, "observe", &line)));
+        self.sink.enqueue(Arc::new(LogLine::at(now.wall, offset, Level::Trace, "observe", &line)));
     }
 
-    /// As [`Sink::wake`].
+    /// See [`Sink::wake`].
     pub(crate) fn wake(&self) {
         self.sink.wake();
     }
@@ -43,7 +43,7 @@ impl Observer {
         self.sink.reopen();
     }
 
-    pub(crate) fn flush(&self, patience: Duration) {
-        self.sink.flush(std::time::Instant::now() + patience);
+    pub(crate) fn flush(&self, timeout: Duration) {
+        self.sink.flush(std::time::Instant::now() + timeout);
     }
 }

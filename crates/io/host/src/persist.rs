@@ -1,8 +1,11 @@
-//! Durable files: written under another name, synced, renamed, the directory synced. A small
-//! file that keeps its length is overwritten in place, which also works on a full disk.
+//! Executes `Output::Persist`: replaces a file durably.
 //!
-//! One thread does it in the order asked and answers in that order. Its queue
-//! is bounded in bytes: what exceeds it fails in its turn, unwritten.
+//! The content is written to a temporary file and synced, the file is renamed, and the directory is
+//! synced. A small file that keeps its length is overwritten in place instead, which also works on
+//! a full disk.
+//!
+//! One thread executes and answers the requests in order. Its queue is bounded in bytes. A request
+//! that exceeds the bound is not written, and its failure is reported in order too.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -20,13 +23,13 @@ use nix::unistd::{UnlinkatFlags, unlinkat};
 use sansio::edge::{Input, PersistId};
 use tokio::sync::mpsc;
 
-/// Bytes that may wait for the disk.
-const QUEUED_BYTES_MAX: usize = 256 << 20;
+/// How many bytes may be queued for writing.
+const MAX_QUEUED_BYTES: usize = 256 << 20;
 
 /// Disks write one sector entirely or not at all.
 const SECTOR: usize = 512;
 
-/// The thread that writes, and the way to it.
+/// The event loop's handle on the thread that writes the files.
 pub(crate) struct Persister {
     requests: Option<thread_mpsc::Sender<Request>>,
     queued: Arc<AtomicUsize>,
@@ -40,21 +43,22 @@ struct Request {
 }
 
 impl Persister {
-    /// Starts the thread for the files of `folder`; without one every request fails.
+    /// Starts the thread. Without a `directory`, every request fails with `ENOTDIR`.
     pub(crate) fn start<R: Send + 'static>(
-        folder: Option<PathBuf>,
+        directory: Option<PathBuf>,
         mode: u32,
         inbox: mpsc::UnboundedSender<Input<R>>,
     ) -> io::Result<Self> {
-        let (requests, arriving) = thread_mpsc::channel::<Request>();
+        let (requests, receiver) = thread_mpsc::channel::<Request>();
         let queued = Arc::new(AtomicUsize::new(0));
         let counter = queued.clone();
         let mode = Mode::from_bits_truncate(mode);
         let work = move || {
-            let mut folder = Folder { path: folder, opened: None, mode };
-            for request in arriving {
+            let mut directory = PersistDirectory { path: directory, opened: None, mode };
+            for request in receiver {
                 let len = request.content.as_ref().map_or(0, Vec::len);
-                let done = request.content.and_then(|bytes| folder.replace(&request.name, &bytes));
+                let done =
+                    request.content.and_then(|bytes| directory.replace(&request.name, &bytes));
                 counter.fetch_sub(len, Ordering::Relaxed);
                 let id = request.id;
                 let answer = match done {
@@ -73,71 +77,71 @@ impl Persister {
     /// Queues a request.
     pub(crate) fn replace(&mut self, id: PersistId, name: String, bytes: Vec<u8>) {
         let queued = self.queued.load(Ordering::Relaxed);
-        let content = if queued.saturating_add(bytes.len()) > QUEUED_BYTES_MAX {
+        let content = if queued.saturating_add(bytes.len()) > MAX_QUEUED_BYTES {
             Err(Errno::ENOBUFS)
         } else {
             self.queued.fetch_add(bytes.len(), Ordering::Relaxed);
             Ok(bytes)
         };
         if let Some(requests) = &self.requests {
-            // The thread ends only after the loop, whose inbox it sends to.
+            // The thread exits only after the event loop has.
             let _ = requests.send(Request { id, name, content });
         }
     }
 
-    /// Lets the thread write what was asked for, but waits no longer than `patience`.
-    pub(crate) fn finish(&mut self, patience: std::time::Duration) {
+    /// Waits up to `timeout` for the queued requests to complete.
+    pub(crate) fn finish(&mut self, timeout: std::time::Duration) {
         self.requests = None;
         let Some(thread) = self.thread.take() else { return };
-        let end = std::time::Instant::now() + patience;
+        let end = std::time::Instant::now() + timeout;
         while !thread.is_finished() && std::time::Instant::now() < end {
             std::thread::sleep(std::time::Duration::from_millis(2));
         }
         if !thread.is_finished() {
             tracing::error!(
-                "State file writes did not complete within {patience:?}: exiting without them"
+                "State file writes did not complete within {timeout:?}: exiting without them"
             );
         }
     }
 }
 
-/// Replaces the file `name` of `folder` durably, on the caller's thread: for
-/// what must be on disk before a daemon runs.
+/// Durably replaces the file `name` in `directory` on the calling thread. This is for state that
+/// must be on disk before the event loop runs.
 ///
 /// # Errors
-/// What was there before still is.
-pub fn replace(folder: &Path, name: &str, mode: u32, bytes: &[u8]) -> io::Result<()> {
+/// The file then keeps its previous content.
+pub fn replace(directory: &Path, name: &str, mode: u32, bytes: &[u8]) -> io::Result<()> {
     let mode = Mode::from_bits_truncate(mode);
-    let mut folder = Folder { path: Some(folder.into()), opened: None, mode };
-    Ok(folder.replace(name, bytes)?)
+    let mut directory = PersistDirectory { path: Some(directory.into()), opened: None, mode };
+    Ok(directory.replace(name, bytes)?)
 }
 
-/// The daemon's state directory, opened once it is there.
-struct Folder {
+/// The state directory. Each request tries to open it until that succeeds.
+struct PersistDirectory {
     path: Option<PathBuf>,
     opened: Option<OwnedFd>,
     mode: Mode,
 }
 
-impl Folder {
+impl PersistDirectory {
     fn replace(&mut self, name: &str, bytes: &[u8]) -> Result<(), Errno> {
         if !is_file_name(name) {
             return Err(Errno::EINVAL);
         }
         let mode = self.mode;
-        let folder = self.open()?;
-        if overwrite(folder, name, bytes).is_some() {
+        let directory = self.open()?;
+        if overwrite(directory, name, bytes).is_some() {
             // An earlier attempt may have renamed the file and then failed to sync its name.
-            return nix::unistd::fsync(folder);
+            return nix::unistd::fsync(directory);
         }
         let temporary = format!(".{name}.new");
-        let written = write_synced(folder, &temporary, mode, bytes)
-            .and_then(|()| renameat(folder, temporary.as_str(), folder, name));
+        let written = write_synced(directory, &temporary, mode, bytes)
+            .and_then(|()| renameat(directory, temporary.as_str(), directory, name));
         if let Err(errno) = written {
-            let _ = unlinkat(folder, temporary.as_str(), UnlinkatFlags::NoRemoveDir);
+            let _ = unlinkat(directory, temporary.as_str(), UnlinkatFlags::NoRemoveDir);
             return Err(errno);
         }
-        nix::unistd::fsync(folder)
+        nix::unistd::fsync(directory)
     }
 
     fn open(&mut self) -> Result<&OwnedFd, Errno> {
@@ -150,19 +154,20 @@ impl Folder {
     }
 }
 
-/// A plain name: no path, nothing hidden behind the temporary name.
+/// Whether `name` is a plain file name that is short enough to form its temporary name.
 pub(crate) fn is_file_name(name: &str) -> bool {
     let bounded = !name.is_empty() && name.len() <= 200;
     bounded && name != "." && name != ".." && !name.contains(['/', '\0'])
 }
 
-/// Overwrites and syncs a file of the same length. None: the file has to be replaced instead.
-fn overwrite(folder: &OwnedFd, name: &str, bytes: &[u8]) -> Option<()> {
+/// Overwrites and syncs a small file of the same length. Returns `None` if the file must be
+/// replaced instead.
+fn overwrite(directory: &OwnedFd, name: &str, bytes: &[u8]) -> Option<()> {
     if bytes.len() > SECTOR {
         return None;
     }
     let flags = OFlag::O_WRONLY | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
-    let file = File::from(openat(folder, name, flags, Mode::empty()).ok()?);
+    let file = File::from(openat(directory, name, flags, Mode::empty()).ok()?);
     let found = file.metadata().ok()?;
     if !found.is_file() || found.nlink() != 1 || found.len() != bytes.len() as u64 {
         return None;
@@ -170,12 +175,12 @@ fn overwrite(folder: &OwnedFd, name: &str, bytes: &[u8]) -> Option<()> {
     file.write_all_at(bytes, 0).and_then(|()| file.sync_data()).ok()
 }
 
-fn write_synced(folder: &OwnedFd, name: &str, mode: Mode, bytes: &[u8]) -> Result<(), Errno> {
-    // Left over from a life that ended in the middle; EEXIST tells of anything else.
-    let _ = unlinkat(folder, name, UnlinkatFlags::NoRemoveDir);
+fn write_synced(directory: &OwnedFd, name: &str, mode: Mode, bytes: &[u8]) -> Result<(), Errno> {
+    // A previous run may have left this file behind. If it cannot be removed, the open fails.
+    let _ = unlinkat(directory, name, UnlinkatFlags::NoRemoveDir);
     let flags =
         OFlag::O_WRONLY | OFlag::O_CREAT | OFlag::O_EXCL | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
-    let mut file = File::from(openat(folder, name, flags, mode)?);
+    let mut file = File::from(openat(directory, name, flags, mode)?);
     let written = file.write_all(bytes).and_then(|()| file.sync_all());
     written.map_err(|error| error.raw_os_error().map_or(Errno::EIO, Errno::from_raw))
 }
@@ -194,7 +199,7 @@ mod tests {
 
     #[tokio::test]
     async fn answers_come_in_the_order_asked() {
-        let dir = crate::testing::Scratch::new("persist-order");
+        let dir = tempfile::tempdir().unwrap();
         let (sender, mut inbox) = mpsc::unbounded_channel::<Input<()>>();
         let mut persister = Persister::start(Some(dir.path().into()), 0o600, sender).unwrap();
         for n in 1..=20_u64 {
@@ -214,10 +219,10 @@ mod tests {
 
     #[test]
     fn a_small_file_of_the_same_length_is_overwritten_in_place() {
-        let dir = crate::testing::Scratch::new("persist-in-place");
+        let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("state");
         replace(dir.path(), "state", 0o600, b"first").unwrap();
-        // An open file keeps its inode number from being used again.
+        // An open file keeps its inode number from being reused.
         let first = File::open(&path).unwrap();
         let is_same = || first.metadata().unwrap().ino() == path.metadata().unwrap().ino();
         replace(dir.path(), "state", 0o600, b"again").unwrap();
@@ -230,7 +235,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_symlink_in_the_way_of_the_temporary_name_is_not_followed() {
-        let dir = crate::testing::Scratch::new("persist-link");
+        let dir = tempfile::tempdir().unwrap();
         let victim = dir.path().join("victim");
         std::fs::write(&victim, "mine").unwrap();
         std::os::unix::fs::symlink(&victim, dir.path().join(".state.new")).unwrap();

@@ -1,9 +1,8 @@
-//! Which user, groups and capabilities each daemon runs with.
+//! The user, groups and capabilities with which each daemon runs.
 //!
-//! Applied once, before the first thread: capabilities belong to threads, and
-//! those that come later inherit them.
+//! They are applied once, before the first thread starts, because capabilities belong to each
+//! thread and only later threads inherit them.
 
-use std::fmt;
 use std::io;
 
 use nix::sys::prctl;
@@ -11,37 +10,35 @@ use nix::unistd::{Gid, Group, Uid, User, setgroups, setresgid, setresuid};
 
 use crate::sys;
 
-/// What a daemon keeps of its privileges.
+/// The privileges that a daemon keeps after startup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Privileges {
-    /// The user it becomes; None: stays what it is.
+    /// The user to switch to. `None` keeps the current one.
     pub user: Option<String>,
-    /// Its group.
+    /// The primary group to switch to.
     pub group: Option<String>,
-    /// Its other groups.
     pub supplementary_groups: Vec<String>,
-    /// What it can still do that an ordinary user cannot.
     pub capabilities: Capabilities,
-    /// Whether what it executes can never gain privileges. Off for those that
-    /// start agents: what agents and services do is not ours to limit.
+    /// Whether programs that the daemon executes are prevented from gaining privileges. It is off
+    /// for daemons that start agents, because agents and their services must not be restricted.
     pub no_new_privs: bool,
-    /// Whether its memory may be dumped and traced: off where it holds keys,
-    /// passwords of devices or the CIB.
+    /// Whether the daemon's memory may be dumped or traced. It is off for daemons that hold keys,
+    /// device passwords or the CIB.
     pub dumpable: bool,
 }
 
-/// Capabilities after the start.
+/// The capabilities that a daemon keeps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Capabilities {
     /// All that it was started with.
     All,
-    /// Of those that it was started with these only, also across exec.
+    /// Only these, as far as it was started with them. The limit also applies across exec.
     Keep(Vec<Capability>),
 }
 
 macro_rules! capabilities {
     ($($(#[$doc:meta])* $name:ident = $number:literal),+ $(,)?) => {
-        /// A capability of the kernel by its number in `linux/capability.h`.
+        /// A Linux capability, with its number from `linux/capability.h`.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[repr(u32)]
         pub enum Capability { $($(#[$doc])* $name = $number),+ }
@@ -49,11 +46,11 @@ macro_rules! capabilities {
 }
 
 capabilities! {
-    /// Change owners of files: those of IPC connections.
+    /// Change the owner of files, such as those of IPC connections.
     Chown = 0,
-    /// Read and write files of others: state that belongs to hacluster.
+    /// Access other users' files, such as state that belongs to hacluster.
     DacOverride = 1,
-    /// Change modes of others' files.
+    /// Change the mode of other users' files.
     Fowner = 3,
     /// Multicast and device settings.
     NetAdmin = 12,
@@ -69,32 +66,22 @@ capabilities! {
     NetBindService = 10,
 }
 
-/// The daemons of the suite. Whoever starts agents keeps everything, since
-/// agents do everything; the others start nothing.
+/// The daemons of the stack. Those that start agents keep all privileges, because an agent may need
+/// any of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// The membership engine.
     Corosync,
-    /// The parent of the others.
     Pacemakerd,
-    /// Owner of the CIB.
     Based,
-    /// The scheduler.
     Schedulerd,
-    /// The executor of agents.
     Execd,
-    /// The fencer.
     Fenced,
-    /// The attribute manager.
     Attrd,
-    /// The controller.
     Controld,
-    /// The executor on a remote node.
     Remoted,
 }
 
 impl Role {
-    /// All of them, for tests and tables.
     pub const ALL: [Self; 9] = [
         Self::Corosync,
         Self::Pacemakerd,
@@ -107,7 +94,7 @@ impl Role {
         Self::Remoted,
     ];
 
-    /// The short name, as in the daemon's own.
+    /// The daemon's name without the prefix `pacemaker-`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Corosync => "corosync",
@@ -122,7 +109,7 @@ impl Role {
         }
     }
 
-    /// Its row of the table.
+    /// The privileges that this daemon keeps.
     pub fn privileges(self) -> Privileges {
         match self {
             Self::Based | Self::Schedulerd | Self::Attrd | Self::Controld => cluster_user(),
@@ -130,15 +117,15 @@ impl Role {
             Self::Pacemakerd => root(Capabilities::All, true),
             Self::Corosync => Privileges {
                 no_new_privs: true,
-                ..root(Capabilities::Keep(MEMBERSHIP.to_vec()), false)
+                ..root(Capabilities::Keep(COROSYNC_CAPABILITIES.to_vec()), false)
             },
         }
     }
 }
 
-/// What membership needs: its network, its scheduling, its memory, and to hand
-/// IPC files to their clients.
-const MEMBERSHIP: [Capability; 9] = [
+/// What Corosync needs for its network, real-time scheduling and locked memory, and to hand IPC
+/// files to its clients.
+const COROSYNC_CAPABILITIES: [Capability; 9] = [
     Capability::Chown,
     Capability::DacOverride,
     Capability::Fowner,
@@ -150,7 +137,7 @@ const MEMBERSHIP: [Capability; 9] = [
     Capability::SysResource,
 ];
 
-/// hacluster:haclient and nothing else; holds the CIB or parts of it.
+/// hacluster:haclient without capabilities. These daemons hold all or part of the CIB.
 fn cluster_user() -> Privileges {
     Privileges {
         user: Some("hacluster".into()),
@@ -173,39 +160,26 @@ fn root(capabilities: Capabilities, dumpable: bool) -> Privileges {
     }
 }
 
-/// Why the privileges could not be set; the daemon must not run.
-#[derive(Debug)]
+const REMEDY: &str = "the package normally creates it; run systemd-sysusers or";
+
+/// Why the privileges could not be set. The daemon must not continue.
+#[derive(Debug, thiserror::Error)]
+#[deprecated = "later:Refusal=PrivilegeError"]
 pub enum Refusal {
-    /// There is no such user.
+    #[error("user \"{0}\" does not exist ({REMEDY} useradd -r -g haclient {0})")]
     NoUser(String),
-    /// There is no such group.
+    #[error("group \"{0}\" does not exist ({REMEDY} groupadd -r {0})")]
     NoGroup(String),
-    /// The system refused a step.
+    /// A system call failed. The text describes the step, such as `set the user`.
+    #[error("cannot {0}: {1}")]
     System(&'static str, io::Error),
 }
 
-impl fmt::Display for Refusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let remedy = "the package normally creates it; run systemd-sysusers or";
-        match self {
-            Self::NoUser(name) => {
-                write!(f, "user \"{name}\" does not exist ({remedy} useradd -r -g haclient {name})")
-            }
-            Self::NoGroup(name) => {
-                write!(f, "group \"{name}\" does not exist ({remedy} groupadd -r {name})")
-            }
-            Self::System(step, error) => write!(f, "cannot {step}: {error}"),
-        }
-    }
-}
-
-impl std::error::Error for Refusal {}
-
 impl Privileges {
-    /// Makes the process what this says, for good.
+    /// Irreversibly applies these privileges to the process.
     ///
     /// # Errors
-    /// What could not be done; some of it may have been.
+    /// A step failed. Earlier steps are not undone.
     pub fn apply(&self) -> Result<(), Refusal> {
         let system = |step| move |error: nix::Error| Refusal::System(step, error.into());
         let uid = self.user.as_deref().map(find_user).transpose()?;
@@ -213,7 +187,7 @@ impl Privileges {
         let others = self.supplementary_groups.iter().map(|name| find_group(name));
         let others = others.collect::<Result<Vec<_>, _>>()?;
         if uid.is_some() || gid.is_some() {
-            // The primary group stands in the list too, as initgroups leaves it.
+            // The list includes the primary group, as it does after initgroups(3).
             let list: Vec<Gid> = gid.into_iter().chain(others).collect();
             setgroups(&list).map_err(system("set the supplementary groups"))?;
         }
@@ -224,14 +198,14 @@ impl Privileges {
         if self.no_new_privs {
             prctl::set_no_new_privs().map_err(system("forbid new privileges"))?;
         }
-        // Last: a change of ids resets it.
+        // This comes last, because a change of user or group resets the flag.
         prctl::set_dumpable(self.dumpable).map_err(system("set the dumpable flag"))
     }
 
     fn set_user_and_capabilities(&self, uid: Option<Uid>) -> Result<(), Refusal> {
         let system = |step| move |error: nix::Error| Refusal::System(step, error.into());
         let capabilities = |error| Refusal::System("set the capabilities", error);
-        // Asked before the change of user; in a container some are not there to be kept.
+        // Read these before the user changes. In a container, some of the kept ones may be missing.
         let permitted = sys::permitted_capabilities().map_err(capabilities)?;
         if let Capabilities::Keep(kept) = &self.capabilities {
             limit_bounding(kept)?;
@@ -250,8 +224,8 @@ impl Privileges {
     }
 }
 
-/// Takes everything but `kept` from what exec could bring back. An ordinary
-/// user cannot, and has nothing to take.
+/// Drops all capabilities except `kept` from the bounding set, so that exec cannot restore them. An
+/// ordinary user may not do this, but has none to drop.
 fn limit_bounding(kept: &[Capability]) -> Result<(), Refusal> {
     for number in 0..64 {
         if kept.iter().any(|capability| *capability as u32 == number) {

@@ -1,11 +1,12 @@
-//! Daemons that the core looks after: they are started apart from us, or found
-//! running, and outlive us.
+//! Supervised daemons, which the core starts in their own sessions or adopts, and which outlive
+//! this process.
 //!
-//! Each is held by a pidfd from the first moment: its end is seen whoever its
-//! parent is, and a signal cannot reach a stranger who has got its number.
-//! Forking and looking through `/proc` happen on threads: neither an exec on
-//! storage that hangs nor a thousand processes stop the loop. How one has ended that
-//! is not our child the kernel tells from 6.15 on.
+//! Each is tracked by a pidfd from the start. Its exit is therefore detected even if it is not a
+//! child, and a signal cannot reach another process that has reused its pid. The exit status of an
+//! adopted process is available only from Linux 6.15 on.
+//!
+//! Forking and scanning `/proc` run on threads, so that neither an exec on hung storage nor a
+//! thousand processes stall the event loop.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -22,31 +23,30 @@ use tokio::sync::{mpsc, oneshot};
 use crate::launch::{self, Baseline};
 use crate::sys;
 
-/// Handles of what runs.
-type Held = Arc<Mutex<BTreeMap<ProcessId, OwnedFd>>>;
+/// The pidfd of each running process.
+type Pidfds = Arc<Mutex<BTreeMap<ProcessId, OwnedFd>>>;
 
-/// The daemons that are looked after.
 pub(crate) struct Processes<R> {
-    held: Held,
+    pidfds: Pidfds,
     inbox: mpsc::UnboundedSender<Input<R>>,
     baseline: &'static Baseline,
 }
 
 impl<R> Clone for Processes<R> {
     fn clone(&self) -> Self {
-        let (held, inbox) = (self.held.clone(), self.inbox.clone());
-        Self { held, inbox, baseline: self.baseline }
+        let (pidfds, inbox) = (self.pidfds.clone(), self.inbox.clone());
+        Self { pidfds, inbox, baseline: self.baseline }
     }
 }
 
 impl<R: Send + 'static> Processes<R> {
     pub(crate) fn new(inbox: mpsc::UnboundedSender<Input<R>>, baseline: &'static Baseline) -> Self {
-        Self { held: Held::default(), inbox, baseline }
+        Self { pidfds: Pidfds::default(), inbox, baseline }
     }
 
-    /// Does it; what comes of it arrives in the inbox.
-    pub(crate) fn obey(&self, order: ProcessOrder) {
-        match order {
+    /// Executes a command. Its results arrive in the inbox.
+    pub(crate) fn apply(&self, command: ProcessOrder) {
+        match command {
             ProcessOrder::Start { process, launch } => {
                 tokio::spawn(self.clone().start(process, launch));
             }
@@ -55,27 +55,27 @@ impl<R: Send + 'static> Processes<R> {
             }
             ProcessOrder::Signal { process, signal } => self.signal(process, signal),
             ProcessOrder::Find { process, program } => {
-                let to = self.clone();
+                let processes = self.clone();
                 let find = move || {
                     let pids = crate::procfs::find(Path::new("/proc"), &program);
-                    to.tell(ProcessEvent::Found { process, pids });
+                    processes.report(ProcessEvent::Found { process, pids });
                 };
                 if std::thread::Builder::new().name("find".into()).spawn(find).is_err() {
-                    self.tell(ProcessEvent::Found { process, pids: Vec::new() });
+                    self.report(ProcessEvent::Found { process, pids: Vec::new() });
                 }
             }
         }
     }
 
-    fn tell(&self, event: ProcessEvent) {
-        // Nobody listens any more when the daemon ends.
+    fn report(&self, event: ProcessEvent) {
+        // This fails only while the daemon exits.
         let _ = self.inbox.send(Input::Process(event));
     }
 
     fn signal(&self, process: ProcessId, signal: i32) {
-        let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(handle) = held.get(&process) else { return };
-        match sys::pidfd_signal(handle.as_fd(), signal) {
+        let pidfds = self.pidfds.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(pidfd) = pidfds.get(&process) else { return };
+        match sys::pidfd_signal(pidfd.as_fd(), signal) {
             Err(error) if error.raw_os_error() != Some(libc::ESRCH) => {
                 tracing::error!("Cannot send signal {signal}: {error}");
             }
@@ -87,7 +87,7 @@ impl<R: Send + 'static> Processes<R> {
         let (sender, started) = oneshot::channel();
         let baseline = self.baseline;
         let fork = move || {
-            // Where nobody waits any more, our next life finds it.
+            // If this daemon is exiting, its next run finds the process.
             let _ = sender.send(fork(&launch, baseline));
         };
         let thread = std::thread::Builder::new().name("start".into()).spawn(fork);
@@ -99,62 +99,62 @@ impl<R: Send + 'static> Processes<R> {
         };
         let opened = started.and_then(|child| Ok((sys::pidfd_open(child.id())?, child)));
         match opened {
-            Ok((handle, mut child)) => {
-                self.watch(process, child.id(), handle).await;
-                self.tell(ended(process, child.wait().ok()));
+            Ok((pidfd, mut child)) => {
+                self.watch(process, child.id(), pidfd).await;
+                self.report(exit_event(process, child.wait().ok()));
             }
             Err(error) => {
                 let errno = error.raw_os_error().unwrap_or(libc::EINVAL);
-                self.tell(ProcessEvent::NotStarted { process, errno });
+                self.report(ProcessEvent::NotStarted { process, errno });
             }
         }
     }
 
     async fn adopt(self, process: ProcessId, pid: u32) {
-        let Ok(handle) = sys::pidfd_open(pid) else {
-            return self.tell(ProcessEvent::Gone { process });
+        let Ok(pidfd) = sys::pidfd_open(pid) else {
+            return self.report(ProcessEvent::Gone { process });
         };
-        let status = handle.try_clone();
-        self.watch(process, pid, handle).await;
+        let status = pidfd.try_clone();
+        self.watch(process, pid, pidfd).await;
         let status = match status {
-            Ok(handle) => status_of(handle).await,
+            Ok(pidfd) => adopted_exit_status(pidfd).await,
             Err(_) => None,
         };
-        self.tell(status.map_or(ProcessEvent::Gone { process }, |status| {
-            ended(process, Some(ExitStatus::from_raw(status)))
+        self.report(status.map_or(ProcessEvent::Gone { process }, |status| {
+            exit_event(process, Some(ExitStatus::from_raw(status)))
         }));
     }
 
-    /// Tells that it runs, and returns when it does no longer.
-    async fn watch(&self, process: ProcessId, pid: u32, handle: OwnedFd) {
-        let held = || self.held.lock().unwrap_or_else(PoisonError::into_inner);
-        let watched = handle.try_clone().and_then(sys::watch);
-        held().insert(process, handle);
-        self.tell(ProcessEvent::Running { process, pid });
+    /// Reports `Running`, and returns when the process has exited.
+    async fn watch(&self, process: ProcessId, pid: u32, pidfd: OwnedFd) {
+        let pidfds = || self.pidfds.lock().unwrap_or_else(PoisonError::into_inner);
+        let watched = pidfd.try_clone().and_then(sys::watch);
+        pidfds().insert(process, pidfd);
+        self.report(ProcessEvent::Running { process, pid });
         match watched {
             Ok(watched) => {
                 let _ = watched.readable().await;
             }
             Err(error) => tracing::error!("Cannot watch for the exit of process {pid}: {error}"),
         }
-        held().remove(&process);
+        pidfds().remove(&process);
     }
 }
 
-/// How a process has ended whose parent is somebody else, who may take a moment to
-/// ask; none where the kernel does not tell.
-async fn status_of(process: OwnedFd) -> Option<i32> {
-    for _ in 0..STATUS_LOOKS {
+/// The wait status of a process that is not a child. It is available only after the parent has
+/// reaped the process, so this retries briefly. Returns `None` on kernels that do not provide it.
+async fn adopted_exit_status(process: OwnedFd) -> Option<i32> {
+    for _ in 0..STATUS_ATTEMPTS {
         if let Some(status) = sys::pidfd_status(process.as_fd()) {
             return Some(status);
         }
-        tokio::time::sleep(STATUS_PAUSE).await;
+        tokio::time::sleep(STATUS_RETRY_INTERVAL).await;
     }
     None
 }
 
-const STATUS_LOOKS: u32 = 20;
-const STATUS_PAUSE: Duration = Duration::from_millis(5);
+const STATUS_ATTEMPTS: u32 = 20;
+const STATUS_RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
 fn fork(launch: &Launch, baseline: &'static Baseline) -> io::Result<std::process::Child> {
     let mut command = Command::new(&launch.program);
@@ -164,7 +164,7 @@ fn fork(launch: &Launch, baseline: &'static Baseline) -> io::Result<std::process
     command.spawn()
 }
 
-fn ended(process: ProcessId, status: Option<ExitStatus>) -> ProcessEvent {
+fn exit_event(process: ProcessId, status: Option<ExitStatus>) -> ProcessEvent {
     let Some(status) = status else { return ProcessEvent::Gone { process } };
     match status.signal() {
         Some(signal) => ProcessEvent::Signalled { process, signal, dumped: status.core_dumped() },
@@ -180,27 +180,27 @@ mod tests {
         Baseline::capture().expect("this process can be looked at")
     }
 
-    struct Desk {
+    struct Harness {
         processes: Processes<()>,
-        news: mpsc::UnboundedReceiver<Input<()>>,
+        inputs: mpsc::UnboundedReceiver<Input<()>>,
     }
 
-    impl Desk {
+    impl Harness {
         fn new() -> Self {
-            let (inbox, news) = mpsc::unbounded_channel();
-            Self { processes: Processes::new(inbox, baseline()), news }
+            let (inbox, inputs) = mpsc::unbounded_channel();
+            Self { processes: Processes::new(inbox, baseline()), inputs }
         }
 
         fn start(&self, number: u64, program: &str, env: &[(&str, &str)]) {
             let owned = |(name, value): &(&str, &str)| ((*name).into(), (*value).into());
             let env = env.iter().map(owned).collect();
             let launch = Launch { program: program.into(), env, account: None };
-            self.processes.obey(ProcessOrder::Start { process: ProcessId(number), launch });
+            self.processes.apply(ProcessOrder::Start { process: ProcessId(number), launch });
         }
 
         async fn next(&mut self) -> ProcessEvent {
-            let news = tokio::time::timeout(Duration::from_secs(30), self.news.recv()).await;
-            match news.expect("an event in time") {
+            let inputs = tokio::time::timeout(Duration::from_secs(30), self.inputs.recv()).await;
+            match inputs.expect("an event in time") {
                 Some(Input::Process(event)) => event,
                 other => panic!("{other:?}"),
             }
@@ -215,16 +215,19 @@ mod tests {
 
     #[tokio::test]
     async fn daemons_run_apart_and_their_end_is_told() {
-        let mut desk = Desk::new();
-        desk.start(1, "/bin/false", &[]);
-        assert!(matches!(desk.next().await, ProcessEvent::Running { process: ProcessId(1), .. }));
-        assert_eq!(desk.next().await, ProcessEvent::Exited { process: ProcessId(1), code: 1 });
+        let mut harness = Harness::new();
+        harness.start(1, "/bin/false", &[]);
+        assert!(matches!(
+            harness.next().await,
+            ProcessEvent::Running { process: ProcessId(1), .. }
+        ));
+        assert_eq!(harness.next().await, ProcessEvent::Exited { process: ProcessId(1), code: 1 });
 
-        // The only program everywhere that runs on without arguments.
-        desk.start(2, "/usr/bin/yes", &[("NAME", "two")]);
-        let ProcessEvent::Running { pid, .. } = desk.next().await else { panic!("it runs") };
+        // This is the only standard program that keeps running without arguments.
+        harness.start(2, "/usr/bin/yes", &[("NAME", "two")]);
+        let ProcessEvent::Running { pid, .. } = harness.next().await else { panic!("it runs") };
         assert_eq!(stat_field(pid, 3), pid.to_string(), "a session of its own");
-        // The kernel shows it a moment after the program has taken the place of its parent's.
+        // The environment appears in /proc shortly after the exec.
         let environment = loop {
             let found = std::fs::read(format!("/proc/{pid}/environ")).unwrap();
             if !found.is_empty() {
@@ -233,26 +236,26 @@ mod tests {
             tokio::task::yield_now().await;
         };
         assert_eq!(environment, b"NAME=two\0");
-        desk.processes.obey(ProcessOrder::Adopt { process: ProcessId(3), pid });
-        assert_eq!(desk.next().await, ProcessEvent::Running { process: ProcessId(3), pid });
+        harness.processes.apply(ProcessOrder::Adopt { process: ProcessId(3), pid });
+        assert_eq!(harness.next().await, ProcessEvent::Running { process: ProcessId(3), pid });
         let signal = ProcessOrder::Signal { process: ProcessId(3), signal: 9 };
-        desk.processes.obey(signal.clone());
+        harness.processes.apply(signal.clone());
         let killed = |number| {
             let process = ProcessId(number);
             ProcessEvent::Signalled { process, signal: 9, dumped: false }
         };
-        let ends = [desk.next().await, desk.next().await];
+        let ends = [harness.next().await, harness.next().await];
         assert!(ends.contains(&killed(2)), "{ends:?}");
-        // Of a stranger's child older kernels say no more than that it is gone.
+        // Older kernels do not report the exit status of an adopted process.
         let gone = ProcessEvent::Gone { process: ProcessId(3) };
         assert!(ends.contains(&gone) || ends.contains(&killed(3)), "{ends:?}");
-        // Whoever has that number now is not meant.
-        desk.processes.obey(signal);
+        // This must not reach a process that has reused the pid.
+        harness.processes.apply(signal);
 
-        desk.start(4, "/nowhere/at/all", &[]);
+        harness.start(4, "/nowhere/at/all", &[]);
         let missing = ProcessEvent::NotStarted { process: ProcessId(4), errno: libc::ENOENT };
-        assert_eq!(desk.next().await, missing);
-        desk.processes.obey(ProcessOrder::Adopt { process: ProcessId(5), pid: u32::MAX / 4 });
-        assert_eq!(desk.next().await, ProcessEvent::Gone { process: ProcessId(5) });
+        assert_eq!(harness.next().await, missing);
+        harness.processes.apply(ProcessOrder::Adopt { process: ProcessId(5), pid: u32::MAX / 4 });
+        assert_eq!(harness.next().await, ProcessEvent::Gone { process: ProcessId(5) });
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The daemons of user 0 that have this name, without their forks. Any user can call this.
+/// The daemons with this name that run as root, without their forks. Any user can call this.
 pub fn root_daemons_named(name: &str) -> Vec<u32> {
     find(Path::new("/proc"), name)
 }
@@ -16,8 +16,8 @@ pub fn own_daemons_named(name: &str) -> Vec<u32> {
     matching(Path::new("/proc"), |process, _| process.name == name && process.uid == uid)
 }
 
-/// The processes that run `program`, without their forks. A program without a slash is
-/// matched by the name of the process, which must then belong to user 0.
+/// The processes that run `program`, without their forks. A program without a slash is matched by
+/// process name, and the process must then run as root.
 pub(crate) fn find(proc: &Path, program: &str) -> Vec<u32> {
     matching(proc, |process, directory| match program.contains('/') {
         true => executes(directory, program),
@@ -25,14 +25,17 @@ pub(crate) fn find(proc: &Path, program: &str) -> Vec<u32> {
     })
 }
 
-fn matching(proc: &Path, is_match: impl Fn(&Process, &Path) -> bool) -> Vec<u32> {
-    let own = Process::read(&proc.join("self"));
+fn matching(proc: &Path, is_match: impl Fn(&ProcessInfo, &Path) -> bool) -> Vec<u32> {
+    let own = ProcessInfo::read(&proc.join("self"));
     let entries = std::fs::read_dir(proc).into_iter().flatten().flatten();
     let parents: BTreeMap<u32, u32> = entries
         .filter_map(|entry| {
             let (pid, directory) = (entry.file_name().to_str()?.parse().ok()?, entry.path());
-            let process = Process::read(&directory).filter(|found| is_match(found, &directory))?;
-            own.as_ref().is_none_or(|own| process.is_beside(own)).then_some((pid, process.parent))
+            let process =
+                ProcessInfo::read(&directory).filter(|found| is_match(found, &directory))?;
+            own.as_ref()
+                .is_none_or(|own| process.is_on_same_node(own))
+                .then_some((pid, process.parent))
         })
         .collect();
     parents
@@ -42,14 +45,14 @@ fn matching(proc: &Path, is_match: impl Fn(&Process, &Path) -> bool) -> Vec<u32>
         .collect()
 }
 
-/// A package upgrade deletes the file of a running program.
+/// Whether the process runs `program`, even if a package upgrade has since deleted the file.
 fn executes(directory: &Path, program: &str) -> bool {
     let Ok(file) = std::fs::read_link(directory.join("exe")) else { return false };
     let file = file.to_string_lossy();
     file.strip_suffix(" (deleted)").unwrap_or(&file) == program
 }
 
-struct Process {
+struct ProcessInfo {
     name: String,
     parent: u32,
     uid: u32,
@@ -59,8 +62,8 @@ struct Process {
     namespaces: [Option<std::path::PathBuf>; 2],
 }
 
-impl Process {
-    /// None: it has exited.
+impl ProcessInfo {
+    /// Returns `None` if the process has exited.
     fn read(directory: &Path) -> Option<Self> {
         let status = std::fs::read(directory.join("status")).ok()?;
         let status = String::from_utf8_lossy(&status);
@@ -77,8 +80,8 @@ impl Process {
         })
     }
 
-    /// Whether both run on the same cluster node.
-    fn is_beside(&self, other: &Self) -> bool {
+    /// Whether both processes run on the same cluster node, and not in different containers.
+    fn is_on_same_node(&self, other: &Self) -> bool {
         let mut pairs = self.namespaces.iter().zip(&other.namespaces);
         self.depth == other.depth && pairs.all(|(a, b)| a.is_none() || b.is_none() || a == b)
     }
@@ -89,9 +92,8 @@ mod tests {
     use std::os::unix::fs::symlink;
 
     use super::*;
-    use crate::testing::Scratch;
 
-    fn put(proc: &Scratch, pid: &str, exe: &str, status: &str, net: &str) {
+    fn put(proc: &tempfile::TempDir, pid: &str, exe: &str, status: &str, net: &str) {
         let directory = proc.path().join(pid);
         std::fs::create_dir_all(directory.join("ns")).unwrap();
         symlink(exe, directory.join("exe")).unwrap();
@@ -103,7 +105,7 @@ mod tests {
 
     #[test]
     fn a_program_is_found_without_its_forks_and_without_containers() {
-        let proc = Scratch::new("find");
+        let proc = tempfile::tempdir().unwrap();
         put(&proc, "self", "/usr/sbin/pacemakerd", "", "net:[1]");
         put(&proc, "30", "/usr/sbin/x (deleted)", "Uid:\t7\t7\t7\t7", "net:[1]");
         put(&proc, "7", "/usr/sbin/x", "", "net:[1]");

@@ -1,5 +1,5 @@
-//! The seam where datagrams are sealed and opened: between the sockets and the
-//! core, which sees clear bytes only.
+//! The hook that encrypts and authenticates datagrams. It sits between the sockets and the core,
+//! which sees only clear text.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -7,52 +7,53 @@ use std::time::Duration;
 use sansio::Mono;
 use sansio::edge::KeyStep;
 
-/// Seals and opens the datagrams of all links of a daemon. What it refuses it
-/// counts, and reports by itself, rarely enough for a flood.
+/// Seals (encrypts and signs) and opens the datagrams of all of a daemon's links. The
+/// implementation counts the datagrams that it rejects, and logs them with a rate limit.
 pub trait Protection {
-    /// The datagram as it travels; None: it may not be sent.
+    /// Returns the datagram to send, or `None` if it must not be sent.
     fn seal(&mut self, clear: &[u8]) -> Option<Vec<u8>>;
 
-    /// The clear bytes of what came from `from`; None: refused.
+    /// Returns the clear text of a datagram from `from`, or `None` if it is rejected.
     fn open(&mut self, now: Mono, from: SocketAddr, datagram: &[u8]) -> Option<Vec<u8>>;
 
-    /// How many datagrams were refused, by the names that the core knows.
+    /// The counts of rejected datagrams, under the names that the core expects.
     fn counters(&self) -> Vec<(String, u64)>;
 
-    /// Takes a step in a change of the key. Only a core whose transport can do that asks for one.
+    /// Takes a step of a key change. The core requests this only if its transport supports it.
     fn change_key(&mut self, _: KeyStep) {}
 }
 
-/// How often the core is told of counters that have changed.
-const TELL_PERIOD: Duration = Duration::from_secs(1);
+/// The shortest interval between two `Input::Counters`.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The protection of the links, if there is one.
-pub(crate) struct Seam {
+/// Applies a daemon's [`Protection`]. Without one, datagrams pass unchanged.
+pub(crate) struct ProtectionLayer {
     protection: Option<Box<dyn Protection>>,
     last: Option<Sealed>,
-    told: Vec<(String, u64)>,
-    told_at: Option<Mono>,
+    reported: Vec<(String, u64)>,
+    checked_at: Option<Mono>,
 }
 
-/// What went to one node last: a datagram for several is sealed once, as each
-/// receiver judges for itself what it has seen.
+/// The last sealed datagram. One that goes to several nodes is sealed only once, which is safe
+/// because each receiver has its own replay window.
 struct Sealed {
     clear: Vec<u8>,
     sealed: Vec<u8>,
     sent_to: Vec<SocketAddr>,
 }
 
-impl Seam {
+impl ProtectionLayer {
     pub(crate) fn new(protection: Option<Box<dyn Protection>>) -> Self {
-        Self { protection, last: None, told: Vec::new(), told_at: None }
+        Self { protection, last: None, reported: Vec::new(), checked_at: None }
     }
 
-    /// What is handed to the network for `clear`; None: nothing may leave.
+    /// Returns the bytes to send, or `None` if nothing may be sent.
     pub(crate) fn seal(&mut self, to: SocketAddr, clear: Vec<u8>) -> Option<Vec<u8>> {
         let Some(protection) = &mut self.protection else { return Some(clear) };
-        // One receiver would refuse the second of two that are the same.
-        let again = self.last.as_mut().filter(|l| l.clear == clear && !l.sent_to.contains(&to));
-        if let Some(last) = again {
+        // A second copy for the same receiver must be sealed again, or it would be rejected as a
+        // replay.
+        let reusable = self.last.as_mut().filter(|l| l.clear == clear && !l.sent_to.contains(&to));
+        if let Some(last) = reusable {
             last.sent_to.push(to);
             return Some(last.sealed.clone());
         }
@@ -61,7 +62,7 @@ impl Seam {
         Some(sealed)
     }
 
-    /// What the core is handed for a datagram; None: nothing.
+    /// Returns the bytes for the core, or `None` if the datagram is rejected.
     pub(crate) fn open(&mut self, from: SocketAddr, datagram: &[u8]) -> Option<Vec<u8>> {
         match &mut self.protection {
             None => Some(datagram.to_vec()),
@@ -76,18 +77,18 @@ impl Seam {
         }
     }
 
-    /// The counters, when the core has not heard of them for a while.
-    pub(crate) fn news(&mut self, now: Mono) -> Option<Vec<(String, u64)>> {
+    /// Returns the counters if they have changed, at most once per [`REPORT_INTERVAL`].
+    pub(crate) fn changed_counters(&mut self, now: Mono) -> Option<Vec<(String, u64)>> {
         let protection = self.protection.as_ref()?;
-        if self.told_at.is_some_and(|at| now - at < TELL_PERIOD) {
+        if self.checked_at.is_some_and(|at| now - at < REPORT_INTERVAL) {
             return None;
         }
-        self.told_at = Some(now);
+        self.checked_at = Some(now);
         let counters = protection.counters();
-        if counters == self.told {
+        if counters == self.reported {
             return None;
         }
-        self.told.clone_from(&counters);
+        self.reported.clone_from(&counters);
         Some(counters)
     }
 }
@@ -96,14 +97,14 @@ impl Seam {
 mod tests {
     use super::*;
 
-    /// Numbers what it seals, and opens what does not begin with an X.
+    /// Prefixes each sealed datagram with a number, and rejects those that start with an X.
     #[derive(Default)]
-    struct Numbers {
+    struct FakeProtection {
         sealed: u8,
         refused: u64,
     }
 
-    impl Protection for Numbers {
+    impl Protection for FakeProtection {
         fn seal(&mut self, clear: &[u8]) -> Option<Vec<u8>> {
             self.sealed = self.sealed.checked_add(1)?;
             Some([&[self.sealed], clear].concat())
@@ -126,16 +127,16 @@ mod tests {
 
     #[test]
     fn without_protection_bytes_pass_as_they_are() {
-        let mut seam = Seam::new(None);
-        assert_eq!(seam.seal(to(1), vec![1, 2]), Some(vec![1, 2]));
-        assert_eq!(seam.open(to(1), &[1, 2]), Some(vec![1, 2]));
-        assert_eq!(seam.news(Mono(1)), None);
+        let mut layer = ProtectionLayer::new(None);
+        assert_eq!(layer.seal(to(1), vec![1, 2]), Some(vec![1, 2]));
+        assert_eq!(layer.open(to(1), &[1, 2]), Some(vec![1, 2]));
+        assert_eq!(layer.changed_counters(Mono(1)), None);
     }
 
     #[test]
     fn one_datagram_for_many_is_sealed_once_and_never_twice_for_one() {
-        let mut seam = Seam::new(Some(Box::<Numbers>::default()));
-        let mut number = |port, clear: &[u8]| seam.seal(to(port), clear.to_vec()).unwrap()[0];
+        let mut layer = ProtectionLayer::new(Some(Box::<FakeProtection>::default()));
+        let mut number = |port, clear: &[u8]| layer.seal(to(port), clear.to_vec()).unwrap()[0];
         assert_eq!([number(1, b"a"), number(2, b"a"), number(3, b"a")], [1, 1, 1]);
         assert_eq!([number(2, b"a"), number(3, b"a"), number(3, b"b")], [2, 2, 3]);
         assert_eq!(number(3, b"a"), 4);
@@ -143,19 +144,20 @@ mod tests {
 
     #[test]
     fn the_core_hears_of_changed_counters_and_not_too_often() {
-        let mut seam = Seam::new(Some(Box::<Numbers>::default()));
+        let mut layer = ProtectionLayer::new(Some(Box::<FakeProtection>::default()));
         let at = |ms: u64| Mono(ms * 1_000_000);
-        assert_eq!(seam.news(at(1)), Some(vec![("refused".into(), 0)]));
-        assert_eq!(seam.open(to(1), b"Xab"), None);
-        assert_eq!(seam.news(at(900)), None);
-        assert_eq!(seam.news(at(1001)), Some(vec![("refused".into(), 1)]));
-        assert_eq!(seam.open(to(1), b"ab"), Some(b"b".to_vec()));
-        assert_eq!(seam.news(at(3000)), None);
+        assert_eq!(layer.changed_counters(at(1)), Some(vec![("refused".into(), 0)]));
+        assert_eq!(layer.open(to(1), b"Xab"), None);
+        assert_eq!(layer.changed_counters(at(900)), None);
+        assert_eq!(layer.changed_counters(at(1001)), Some(vec![("refused".into(), 1)]));
+        assert_eq!(layer.open(to(1), b"ab"), Some(b"b".to_vec()));
+        assert_eq!(layer.changed_counters(at(3000)), None);
     }
 
     #[test]
     fn when_nothing_may_be_sealed_nothing_leaves() {
-        let mut seam = Seam::new(Some(Box::new(Numbers { sealed: u8::MAX, refused: 0 })));
-        assert_eq!(seam.seal(to(1), vec![1]), None);
+        let mut layer =
+            ProtectionLayer::new(Some(Box::new(FakeProtection { sealed: u8::MAX, refused: 0 })));
+        assert_eq!(layer.seal(to(1), vec![1]), None);
     }
 }

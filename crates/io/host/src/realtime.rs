@@ -1,7 +1,8 @@
-//! Being on time: scheduling class, locked memory, OOM score, control group.
+//! Settings that help a daemon meet its deadlines: the scheduling policy, locked memory, the OOM
+//! score and the control group.
 //!
-//! Each wish fails softly, with what was refused and what would help, unless
-//! the configuration requires it.
+//! A setting that the kernel refuses causes a warning with the remedy, unless
+//! [`Realtime::required`] is set.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -11,35 +12,33 @@ use nix::sys::mman::{MlockAllFlags, mlockall};
 
 use crate::sys;
 
-/// What the daemon wants of the kernel.
+/// The real-time settings that a daemon requests.
 #[derive(Clone, Debug)]
 pub struct Realtime {
-    /// SCHED_RR at this priority, from 1 to 99.
+    /// Use `SCHED_RR` with this priority, from 1 to 99.
     pub round_robin: Option<i32>,
-    /// The nice value to take when SCHED_RR is not wanted, or is refused.
+    /// The nice value to use if `SCHED_RR` is not requested or is refused.
     pub nice: Option<i32>,
-    /// All memory stays resident.
+    /// Lock all current and future memory.
     pub lock_memory: bool,
-    /// Written to `oom_score_adj`: -1000 is never killed.
+    /// The value for `oom_score_adj`. With -1000, the OOM killer never picks the daemon.
     pub oom_score_adj: Option<i32>,
     /// Whether to leave the control group that the daemon was started in.
     pub root_cgroup: RootCgroup,
-    /// Whether a refusal ends the start.
+    /// Whether a refused setting makes the startup fail.
     pub required: bool,
-    /// Where control groups are mounted; `/sys/fs/cgroup` but in tests.
+    /// Where the control groups are mounted. Only tests change it from `/sys/fs/cgroup`.
     pub cgroup_mount: PathBuf,
 }
 
-/// Whether a daemon moves to the root control group: where the kernel gives
-/// real-time shares to groups, others than the root may have none.
+/// Whether a daemon moves to the root control group. If the kernel has real-time group scheduling,
+/// other groups may have no real-time budget.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum RootCgroup {
-    /// Stays where it is.
     #[default]
     No,
-    /// Moves always.
     Yes,
-    /// Moves when the scheduling class was refused, then asks again.
+    /// Move only if real-time scheduling is refused, and then retry.
     Auto,
 }
 
@@ -57,42 +56,47 @@ impl Default for Realtime {
     }
 }
 
+/// A setting that the kernel refused. Each message ends with the remedy.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RealtimeError {
+    #[error("Cannot move to the root control group: {0} (root is needed)")]
+    RootCgroup(io::Error),
+    #[error("Cannot set the OOM score: {0} (CAP_SYS_RESOURCE is needed to lower it)")]
+    OomScore(io::Error),
+    #[error("Cannot use real-time scheduling: {0} (CAP_SYS_NICE or LimitRTPRIO= is needed)")]
+    RoundRobin(io::Error),
+    #[error("Cannot set the nice value {nice}: {error} (CAP_SYS_NICE or LimitNICE= is needed)")]
+    Nice { nice: i32, error: io::Error },
+    #[error("Cannot lock memory: {0} (CAP_IPC_LOCK or LimitMEMLOCK=infinity is needed)")]
+    LockMemory(io::Error),
+}
+
 impl Realtime {
-    /// Asks for everything wanted and returns the refusals, for the log.
-    pub(crate) fn apply(&self) -> Vec<String> {
-        let mut refusals = Vec::new();
-        let mut note = |what: &str, result: io::Result<()>, remedy: &str| {
-            if let Err(error) = result {
-                refusals.push(format!("{what}: {error} ({remedy})"));
-            }
-        };
+    /// Requests every setting, and returns an error for each one that is refused.
+    pub(crate) fn apply(&self) -> Vec<RealtimeError> {
+        let mut errors = Vec::new();
         if self.root_cgroup == RootCgroup::Yes {
-            note("Cannot move to the root control group", self.leave_cgroup(), "root is needed");
+            errors.extend(self.leave_cgroup().err().map(RealtimeError::RootCgroup));
         }
         if let Some(score) = self.oom_score_adj {
             let set = fs::write("/proc/self/oom_score_adj", score.to_string());
-            note("Cannot set the OOM score", set, "CAP_SYS_RESOURCE is needed to lower it");
+            errors.extend(set.err().map(RealtimeError::OomScore));
         }
         let mut is_realtime = false;
         if let Some(priority) = self.round_robin {
             let scheduled = self.schedule(priority);
             is_realtime = scheduled.is_ok();
-            note(
-                "Cannot use real-time scheduling",
-                scheduled,
-                "CAP_SYS_NICE or LimitRTPRIO= is needed",
-            );
+            errors.extend(scheduled.err().map(RealtimeError::RoundRobin));
         }
         if let Some(nice) = self.nice.filter(|_| !is_realtime) {
-            let what = format!("Cannot set the nice value {nice}");
-            note(&what, sys::set_nice(nice), "CAP_SYS_NICE or LimitNICE= is needed");
+            errors
+                .extend(sys::set_nice(nice).err().map(|error| RealtimeError::Nice { nice, error }));
         }
         if self.lock_memory {
-            let all = MlockAllFlags::MCL_CURRENT | MlockAllFlags::MCL_FUTURE;
-            let locked = mlockall(all).map_err(io::Error::from);
-            note("Cannot lock memory", locked, "CAP_IPC_LOCK or LimitMEMLOCK=infinity is needed");
+            let locked = mlockall(MlockAllFlags::MCL_CURRENT | MlockAllFlags::MCL_FUTURE);
+            errors.extend(locked.err().map(|errno| RealtimeError::LockMemory(errno.into())));
         }
-        refusals
+        errors
     }
 
     fn schedule(&self, priority: i32) -> io::Result<()> {
@@ -104,8 +108,8 @@ impl Realtime {
         sys::set_round_robin(priority)
     }
 
-    /// Version 1 has a hierarchy for each controller, of which `cpu` matters
-    /// here; version 2 has one for all.
+    /// Moves the process to the root control group. cgroup v1 has a hierarchy for each controller,
+    /// of which only `cpu` matters here. cgroup v2 has a single hierarchy.
     fn leave_cgroup(&self) -> io::Result<()> {
         let pid = std::process::id().to_string();
         for name in ["cpu/tasks", "cpu,cpuacct/tasks", "cgroup.procs"] {
@@ -126,9 +130,12 @@ fn write_existing(path: &Path, text: &str) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::Scratch;
 
-    fn wish(mount: &Path) -> Realtime {
+    fn messages(settings: &Realtime) -> Vec<String> {
+        settings.apply().iter().map(ToString::to_string).collect()
+    }
+
+    fn root_cgroup_at(mount: &Path) -> Realtime {
         Realtime { root_cgroup: RootCgroup::Yes, cgroup_mount: mount.into(), ..Realtime::default() }
     }
 
@@ -136,11 +143,11 @@ mod tests {
     fn the_root_group_of_either_version_is_found() {
         let pid = std::process::id().to_string();
         for name in ["cpu/tasks", "cgroup.procs"] {
-            let mount = Scratch::new("cgroup");
+            let mount = tempfile::tempdir().unwrap();
             let file = mount.path().join(name);
             fs::create_dir_all(file.parent().unwrap()).unwrap();
             fs::write(&file, "").unwrap();
-            assert_eq!(wish(mount.path()).apply(), Vec::<String>::new());
+            assert_eq!(messages(&root_cgroup_at(mount.path())), Vec::<String>::new());
             assert_eq!(fs::read_to_string(&file).unwrap(), pid);
         }
     }
@@ -148,8 +155,8 @@ mod tests {
     #[test]
     fn the_nice_value_applies_when_real_time_scheduling_is_refused() {
         // The kernel refuses priority 100. A nice value belongs to one thread.
-        let wish = Realtime { round_robin: Some(100), nice: Some(19), ..Realtime::default() };
-        let thread = std::thread::spawn(move || (wish.apply(), sys::nice()));
+        let settings = Realtime { round_robin: Some(100), nice: Some(19), ..Realtime::default() };
+        let thread = std::thread::spawn(move || (messages(&settings), sys::nice()));
         let (refusals, nice) = thread.join().unwrap();
         assert!(
             refusals.len() == 1 && refusals[0].starts_with("Cannot use real-time"),
@@ -160,8 +167,8 @@ mod tests {
 
     #[test]
     fn a_refusal_says_what_and_why() {
-        let mount = Scratch::new("cgroup-none");
-        let refusals = wish(mount.path()).apply();
+        let mount = tempfile::tempdir().unwrap();
+        let refusals = messages(&root_cgroup_at(mount.path()));
         assert_eq!(refusals.len(), 1);
         assert!(refusals[0].contains("no control groups are mounted"), "{}", refusals[0]);
     }

@@ -1,5 +1,5 @@
-//! Secrets of resources: values that stand in files of this node and not in the
-//! CIB, each beside a file with its MD5 digest (`cibsecret` writes both).
+//! Secret resource parameters, whose values are kept in files on each node instead of the CIB.
+//! `cibsecret` writes each value together with a `.sign` file that holds its MD5 digest.
 //!
 //! Source: `lib/common/cib_secrets.c` of Pacemaker 2.1.9.
 
@@ -7,48 +7,55 @@ mod child;
 mod private;
 
 use std::fmt::Write;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
 use md5::{Digest, Md5};
 
-pub(crate) use self::child::of_child;
+pub(crate) use self::child::{Masker, masker_for_child};
 pub use self::private::is_private;
 
-pub(crate) type Masker = pcmk_types::secret::Masker<fn(&str) -> bool>;
+/// The size limit of a value, in bytes. Linux limits an environment variable to 128 KiB.
+const MAX_VALUE_BYTES: usize = 64 << 10;
 
-pub(crate) fn masker() -> Masker {
-    Masker::new(is_private)
+/// Why a secret cannot be used. No message contains the value.
+#[derive(Debug, thiserror::Error)]
+pub enum SecretError {
+    #[error("{file}: {error}")]
+    Unreadable { file: String, error: io::Error },
+    #[error("{file} exceeds the limit of {} KiB for a secret", MAX_VALUE_BYTES >> 10)]
+    TooLong { file: String },
+    #[error("{file} is empty")]
+    Empty { file: String },
+    #[error("the checksum in {file}.sign does not match {file}: set the secret again")]
+    ChecksumMismatch { file: String },
 }
 
-/// The size limit of a value, in bytes. Linux limits an environment variable to 128 KiB.
-const VALUE_MAX: usize = 64 << 10;
-
-/// The secret in `file`, if its digest in `file.sign` says that it is whole.
+/// Reads the secret in `file`, and verifies it against the digest in `file.sign`.
 ///
 /// # Errors
-/// What is missing or wrong, without the secret.
-pub fn read(file: &str) -> Result<Vec<u8>, String> {
+/// Either file is unreadable, empty or too long, or the digest does not match.
+pub fn read(file: &str) -> Result<Vec<u8>, SecretError> {
     let value = first_line(file)?;
-    let sign = format!("{file}.sign");
-    let wanted = first_line(&sign)?;
-    if !hex(&Md5::digest(&value)).as_bytes().eq_ignore_ascii_case(&wanted) {
-        return Err(format!("the checksum in {sign} does not match {file}: set the secret again"));
+    let expected = first_line(&format!("{file}.sign"))?;
+    if !hex(&Md5::digest(&value)).as_bytes().eq_ignore_ascii_case(&expected) {
+        return Err(SecretError::ChecksumMismatch { file: file.into() });
     }
     Ok(value)
 }
 
-fn first_line(file: &str) -> Result<Vec<u8>, String> {
-    let failed = |error| format!("{file}: {error}");
-    let opened = std::fs::File::open(Path::new(file)).map_err(failed)?;
+/// The first line of a file, without trailing white space.
+fn first_line(file: &str) -> Result<Vec<u8>, SecretError> {
+    let unreadable = |error| SecretError::Unreadable { file: file.into(), error };
+    let opened = std::fs::File::open(Path::new(file)).map_err(unreadable)?;
     let mut line = Vec::new();
-    let limited = opened.take(VALUE_MAX as u64 + 1);
-    BufReader::new(limited).read_until(b'\n', &mut line).map_err(failed)?;
-    if line.strip_suffix(b"\n").unwrap_or(&line).len() > VALUE_MAX {
-        return Err(format!("{file} exceeds the limit of {} KiB for a secret", VALUE_MAX >> 10));
+    let limited = opened.take(MAX_VALUE_BYTES as u64 + 1);
+    BufReader::new(limited).read_until(b'\n', &mut line).map_err(unreadable)?;
+    if line.strip_suffix(b"\n").unwrap_or(&line).len() > MAX_VALUE_BYTES {
+        return Err(SecretError::TooLong { file: file.into() });
     }
     if line.is_empty() {
-        return Err(format!("{file} is empty"));
+        return Err(SecretError::Empty { file: file.into() });
     }
     line.truncate(line.trim_ascii_end().len());
     Ok(line)
@@ -67,9 +74,9 @@ mod tests {
 
     #[test]
     fn only_whole_secrets_are_used() {
-        let folder = std::env::temp_dir().join(format!("systole-secret-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).expect("a folder");
-        let file = folder.join("password");
+        let read = |path: &str| read(path).map_err(|error| error.to_string());
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let file = directory.path().join("password");
         let path = file.to_str().expect("a plain path");
         let sign = format!("{path}.sign");
         assert!(read(path).expect_err("no file").contains("No such file"));
@@ -81,14 +88,13 @@ mod tests {
         std::fs::write(path, "anders").expect("written");
         let why = read(path).expect_err("another digest");
         assert!(why.contains("set the secret again") && !why.contains("anders"), "{why}");
-        let token = vec![b't'; VALUE_MAX];
+        let token = vec![b't'; MAX_VALUE_BYTES];
         std::fs::write(path, [&token[..], b"\n"].concat()).expect("written");
         std::fs::write(&sign, hex(&Md5::digest(&token))).expect("written");
         assert_eq!(read(path), Ok(token));
-        std::fs::write(path, vec![b't'; VALUE_MAX + 1]).expect("written");
+        std::fs::write(path, vec![b't'; MAX_VALUE_BYTES + 1]).expect("written");
         assert!(read(path).expect_err("too long").contains("limit of 64 KiB"));
         std::fs::write(path, "").expect("written");
         assert!(read(path).expect_err("empty").contains("empty"));
-        std::fs::remove_dir_all(folder).expect("removed");
     }
 }

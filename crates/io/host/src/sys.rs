@@ -1,7 +1,7 @@
 //! The system calls that neither the standard library nor `nix` offers safely.
 //!
-//! Each function is a thin, total wrapper: sizes come from the types, results
-//! become `io::Result`, and nothing here decides anything.
+//! Each function is a thin wrapper that is safe for all arguments. It takes sizes from the types,
+//! returns errors as `io::Result`, and contains no policy.
 #![allow(unsafe_code)] // the kernel's interface is C
 
 use std::io;
@@ -37,19 +37,19 @@ pub(crate) fn reload_time_zone() {
     unsafe { tzset() }
 }
 
-/// A descriptor that becomes readable when the child `pid` has ended.
+/// Opens a pidfd, which becomes readable when the process exits.
 ///
-/// Only meaningful while the caller has not reaped the child.
+/// For a child, `pid` is reliable only until the child has been reaped.
 pub(crate) fn pidfd_open(pid: u32) -> io::Result<OwnedFd> {
     let pid = libc::c_long::from(pid);
     // SAFETY: the call has no pointer arguments.
     let fd = unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0_i64) };
     let fd = libc::c_int::try_from(fd).map_err(|_| io::Error::from_raw_os_error(libc::EBADF))?;
-    // SAFETY: a non-negative result is a new descriptor that nobody else owns.
+    // SAFETY: a non-negative result is a new descriptor that has no other owner.
     Ok(unsafe { OwnedFd::from_raw_fd(check(fd)?) })
 }
 
-/// Sends a signal to the process of a pidfd, and to no other.
+/// Sends a signal through a pidfd, so that it cannot reach a process that has reused the pid.
 pub(crate) fn pidfd_signal(process: BorrowedFd<'_>, signal: i32) -> io::Result<()> {
     let (fd, signal) = (libc::c_long::from(process.as_raw_fd()), libc::c_long::from(signal));
     let none = std::ptr::null::<libc::siginfo_t>();
@@ -58,7 +58,7 @@ pub(crate) fn pidfd_signal(process: BorrowedFd<'_>, signal: i32) -> io::Result<(
     if done < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
-/// `struct pidfd_info` of `linux/pidfd.h` in its first size.
+/// The first version of `struct pidfd_info` from `linux/pidfd.h`.
 #[repr(C)]
 #[derive(Default)]
 struct PidfdInfo {
@@ -68,8 +68,8 @@ struct PidfdInfo {
     status: i32,
 }
 
-/// How the process of a pidfd has ended, once its parent has asked for that: as
-/// `wait(2)` gives it. Kernels before 6.15 tell nobody but the parent.
+/// The wait(2) status of a process that its parent has reaped. Before Linux 6.15, only the parent
+/// can get it.
 pub(crate) fn pidfd_status(process: BorrowedFd<'_>) -> Option<i32> {
     const STATUS: u64 = 1 << 3;
     nix::ioctl_readwrite!(get_info, 0xff, 11, PidfdInfo);
@@ -79,31 +79,25 @@ pub(crate) fn pidfd_status(process: BorrowedFd<'_>) -> Option<i32> {
     (info.mask & STATUS != 0).then_some(info.status)
 }
 
-/// Sets the time that a watchdog waits, in seconds; answers the one it took.
+/// Sets a watchdog's timeout, and returns the timeout that the device has chosen.
 pub(crate) fn set_watchdog_timeout(device: BorrowedFd<'_>, seconds: u32) -> io::Result<u32> {
     // `linux/watchdog.h`: WDIOC_SETTIMEOUT.
     nix::ioctl_readwrite!(set_timeout, b'W', 6, libc::c_int);
-    let mut taken = libc::c_int::try_from(seconds).unwrap_or(libc::c_int::MAX);
+    let mut actual = libc::c_int::try_from(seconds).unwrap_or(libc::c_int::MAX);
     // SAFETY: the number is valid for the call, which reads and writes only it.
-    unsafe { set_timeout(device.as_raw_fd(), &raw mut taken) }?;
-    Ok(u32::try_from(taken).unwrap_or(0))
+    unsafe { set_timeout(device.as_raw_fd(), &raw mut actual) }?;
+    Ok(u32::try_from(actual).unwrap_or(0))
 }
 
-/// Lets the runtime tell when `fd` can be read.
+/// Registers `fd` with the runtime for reading.
 pub(crate) fn watch(fd: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
     watch_for(fd, Interest::READABLE)
 }
 
-/// Lets the runtime tell when `fd` is ready for this, and wakes it for nothing else.
+/// Registers `fd` with the runtime for `interest` only.
 pub(crate) fn watch_for(fd: OwnedFd, interest: Interest) -> io::Result<AsyncFd<OwnedFd>> {
     // SAFETY: an OwnedFd names the same open descriptor until it is dropped.
     unsafe { AsyncFd::register_with_interest(fd, interest) }.map_err(io::Error::from)
-}
-
-/// Keeps the pages of `words` in memory. They are given back with the process.
-pub(crate) fn lock_memory<T>(words: &[T]) -> io::Result<()> {
-    // SAFETY: the range is a live allocation; mlock does not change its contents.
-    check(unsafe { libc::mlock(words.as_ptr().cast(), size_of_val(words)) }).map(drop)
 }
 
 /// The calling thread's scheduling policy and static priority.
@@ -116,8 +110,8 @@ pub(crate) fn scheduler() -> io::Result<(i32, i32)> {
     Ok((policy, param.sched_priority))
 }
 
-/// Makes the calling thread round-robin real-time at `priority`; what it forks
-/// and the threads it makes get the default class.
+/// Gives the calling thread `SCHED_RR` with `priority`. Its children and new threads get the
+/// default policy.
 pub(crate) fn set_round_robin(priority: i32) -> io::Result<()> {
     let param = libc::sched_param { sched_priority: priority };
     let policy = libc::SCHED_RR | libc::SCHED_RESET_ON_FORK;
@@ -170,8 +164,8 @@ pub(crate) fn set_capabilities(effective: u64, permitted: u64, inheritable: u64)
     if result < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
-/// Takes capability `number` from what the process can ever get back by exec;
-/// false when the kernel does not know it.
+/// Drops capability `number` from the bounding set. Returns false if the kernel has no such
+/// capability.
 pub(crate) fn drop_bounding(number: u32) -> io::Result<bool> {
     let number = libc::c_ulong::from(number);
     // SAFETY: these prctl calls take plain numbers.
@@ -183,10 +177,10 @@ pub(crate) fn drop_bounding(number: u32) -> io::Result<bool> {
     check(unsafe { libc::prctl(libc::PR_CAPBSET_DROP, number, 0, 0, 0) }).map(|_| true)
 }
 
-/// Sets SIGCHLD to its default: a parent that ignored it would have left us
-/// children that vanish before they can be asked for their status.
+/// Restores the default action of SIGCHLD. If the parent ignored the signal, children would be
+/// reaped automatically and their exit status lost.
 pub(crate) fn default_sigchld() {
-    // SAFETY: SIG_DFL installs no code of ours.
+    // SAFETY: SIG_DFL installs no handler code.
     unsafe { libc::signal(libc::SIGCHLD, libc::SIG_DFL) };
 }
 
@@ -208,9 +202,9 @@ pub(crate) fn limit(resource: u32) -> io::Result<(u64, u64)> {
     Ok((limit.rlim_cur, limit.rlim_max))
 }
 
-/// Returns to the kernel what the allocator keeps free: after a crowd its pages lie among those
-/// that are in use, and it would keep them for good.
-pub(crate) fn give_memory_back() {
+/// Returns the allocator's free pages to the kernel. After a peak they lie between pages that are
+/// in use, so the allocator would keep them for good.
+pub(crate) fn trim_heap() {
     #[cfg(target_env = "gnu")]
     // SAFETY: a plain number; memory in use is not touched.
     unsafe {
@@ -224,41 +218,40 @@ pub(crate) fn nice() -> i32 {
     unsafe { libc::getpriority(libc::PRIO_PROCESS, 0) }
 }
 
-/// Room for a batch of what the network brings, received by one system call.
-pub(crate) struct Batch {
+/// The buffers for one `recvmmsg` call.
+pub(crate) struct ReceiveBuffers {
     buffers: Vec<Box<[u8]>>,
 }
 
-/// Room for one small control message, aligned as the kernel wants it.
+/// A buffer for one small control message, with the alignment that the kernel requires.
 #[repr(C, align(8))]
 #[derive(Clone, Copy)]
-struct Control([u8; 64]);
+struct ControlBuffer([u8; 64]);
 
-impl Batch {
-    /// Room for `count` datagrams, or rows of them, of up to `size` bytes.
+impl ReceiveBuffers {
+    /// Allocates `count` buffers of `size` bytes, each for a datagram or a GRO batch.
     pub(crate) fn new(count: usize, size: usize) -> Self {
         Self { buffers: (0..count).map(|_| vec![0; size].into_boxed_slice()).collect() }
     }
 
-    /// Receives what is there without waiting, and hands on each datagram: the
-    /// kernel may give several of one length (the last may be shorter) in a row.
-    /// Truncated ones are left out. Says whether there may be more.
+    /// Receives without waiting, and calls `deliver` for each datagram. GRO batches are split, and
+    /// truncated messages are dropped. Returns whether more may be waiting.
     pub(crate) fn receive(
         &mut self,
         socket: BorrowedFd<'_>,
-        mut hand_on: impl FnMut(SocketAddr, &[u8]),
+        mut deliver: impl FnMut(SocketAddr, &[u8]),
     ) -> io::Result<bool> {
         let count = self.buffers.len();
         // SAFETY: all-zero bytes are valid for these C structures.
         let mut names: Vec<libc::sockaddr_storage> = vec![unsafe { std::mem::zeroed() }; count];
-        let mut controls = vec![Control([0; 64]); count];
-        let mut parts: Vec<libc::iovec> = self.buffers.iter_mut().map(|b| io_part(b)).collect();
+        let mut controls = vec![ControlBuffer([0; 64]); count];
+        let mut parts: Vec<libc::iovec> = self.buffers.iter_mut().map(|b| iovec_of(b)).collect();
         let mut headers = Vec::with_capacity(count);
         for ((name, control), part) in names.iter_mut().zip(&mut controls).zip(&mut parts) {
             let name_len = size_of::<libc::sockaddr_storage>();
             let mut header = message_header(name, name_len, std::slice::from_mut(part));
             header.msg_hdr.msg_control = std::ptr::from_mut(control).cast();
-            header.msg_hdr.msg_controllen = size_of::<Control>();
+            header.msg_hdr.msg_controllen = size_of::<ControlBuffer>();
             headers.push(header);
         }
         let len = libc::c_uint::try_from(count).unwrap_or(0);
@@ -279,17 +272,17 @@ impl Batch {
                 continue;
             }
             let bytes = &buffer[..header.msg_len as usize];
-            match row_length(&header.msg_hdr) {
-                Some(each) => bytes.chunks(each).for_each(|datagram| hand_on(from, datagram)),
-                None => hand_on(from, bytes),
+            match gro_segment_len(&header.msg_hdr) {
+                Some(each) => bytes.chunks(each).for_each(|datagram| deliver(from, datagram)),
+                None => deliver(from, bytes),
             }
         }
         Ok(got == count)
     }
 }
 
-/// The length of the datagrams of a row; None: it is one.
-fn row_length(header: &libc::msghdr) -> Option<usize> {
+/// The length of the datagrams in a GRO batch, or `None` for a single datagram.
+fn gro_segment_len(header: &libc::msghdr) -> Option<usize> {
     // SAFETY: the kernel filled the control buffer that `header` points to, which is live.
     unsafe {
         let mut at = libc::CMSG_FIRSTHDR(header);
@@ -304,8 +297,9 @@ fn row_length(header: &libc::msghdr) -> Option<usize> {
     None
 }
 
-/// Lets the kernel hand on what came in one row in one piece; false: it cannot.
-pub(crate) fn receive_in_rows(socket: BorrowedFd<'_>) -> bool {
+/// Enables UDP GRO, with which the kernel delivers several datagrams in one buffer. Returns false
+/// if the kernel does not support it.
+pub(crate) fn enable_gro(socket: BorrowedFd<'_>) -> bool {
     set_option(socket, (libc::SOL_UDP, libc::UDP_GRO), 1).is_ok()
 }
 
@@ -339,25 +333,28 @@ pub(crate) fn is_interface_gone(index: u32) -> bool {
     found.is_null() && matches!(errno, Some(libc::ENXIO | libc::ENODEV))
 }
 
-/// Sends rows of datagrams in order by one system call; how many rows the kernel
-/// took. A row goes to one address; if it has more than one datagram, all but
-/// the last have the same length and the last is no longer.
-pub(crate) fn send_rows(
+/// Sends batches of datagrams in order with one system call, and returns how many batches the
+/// kernel accepted.
+///
+/// A batch goes to one address. UDP GSO requires that all its datagrams have the same length,
+/// except that the last may be shorter.
+pub(crate) fn send_batches(
     socket: BorrowedFd<'_>,
-    rows: &[(SocketAddr, &[Vec<u8>])],
+    batches: &[(SocketAddr, &[Vec<u8>])],
 ) -> io::Result<usize> {
-    let (mut names, lengths): (Vec<_>, Vec<_>) = rows.iter().map(|(to, _)| c_address(*to)).unzip();
-    let mut controls = vec![Control([0; 64]); rows.len()];
+    let (mut names, lengths): (Vec<_>, Vec<_>) =
+        batches.iter().map(|(to, _)| c_address(*to)).unzip();
+    let mut controls = vec![ControlBuffer([0; 64]); batches.len()];
     // The kernel only reads what it sends, so the cast to a mutable pointer is nominal.
     let part =
         |b: &Vec<u8>| libc::iovec { iov_base: b.as_ptr().cast_mut().cast(), iov_len: b.len() };
     let mut parts: Vec<Vec<libc::iovec>> =
-        rows.iter().map(|(_, row)| row.iter().map(part).collect()).collect();
-    let mut headers = Vec::with_capacity(rows.len());
-    for (index, (_, row)) in rows.iter().enumerate() {
+        batches.iter().map(|(_, batch)| batch.iter().map(part).collect()).collect();
+    let mut headers = Vec::with_capacity(batches.len());
+    for (index, (_, batch)) in batches.iter().enumerate() {
         let mut header = message_header(&mut names[index], lengths[index], &mut parts[index]);
-        if row.len() > 1 {
-            cut_into(&mut header.msg_hdr, &mut controls[index], row[0].len());
+        if batch.len() > 1 {
+            set_gso_segment_len(&mut header.msg_hdr, &mut controls[index], batch[0].len());
         }
         headers.push(header);
     }
@@ -369,8 +366,8 @@ pub(crate) fn send_rows(
     Ok(usize::try_from(sent).unwrap_or(0))
 }
 
-/// Has the kernel cut what is sent into datagrams of this length.
-fn cut_into(header: &mut libc::msghdr, control: &mut Control, len: usize) {
+/// Adds the control message that makes the kernel split the payload into datagrams of `len` bytes.
+fn set_gso_segment_len(header: &mut libc::msghdr, control: &mut ControlBuffer, len: usize) {
     let len = u16::try_from(len).unwrap_or(u16::MAX);
     let size = libc::c_uint::try_from(size_of_val(&len)).unwrap_or(0);
     header.msg_control = std::ptr::from_mut(control).cast();
@@ -386,7 +383,7 @@ fn cut_into(header: &mut libc::msghdr, control: &mut Control, len: usize) {
     }
 }
 
-fn io_part(buffer: &mut [u8]) -> libc::iovec {
+fn iovec_of(buffer: &mut [u8]) -> libc::iovec {
     libc::iovec { iov_base: buffer.as_mut_ptr().cast(), iov_len: buffer.len() }
 }
 

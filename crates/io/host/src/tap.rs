@@ -19,18 +19,18 @@ const FRAME_MAX: usize = 65_535;
 /// How many frames one turn of the loop takes, so that the token does not wait behind them.
 const FRAMES_PER_TURN: usize = 16;
 
-/// The interface exists as long as this value.
+/// A tap device. Dropping it deletes the interface.
 pub(crate) struct TapDevice {
     name: String,
     device: AsyncFd<OwnedFd>,
     buffer: Vec<u8>,
 }
 
-/// `struct ifreq` and `struct in6_ifreq` as bytes, which no request here makes longer.
+/// A `struct ifreq` or `struct in6_ifreq` as bytes. No ioctl used here needs more than 40.
 #[repr(C, align(8))]
-struct Request([u8; 40]);
+struct IoctlRequest([u8; 40]);
 
-impl Request {
+impl IoctlRequest {
     fn new(name: &str, value: &[u8]) -> Self {
         let mut bytes = [0; 40];
         let name = name.bytes().take(libc::IFNAMSIZ - 1);
@@ -52,15 +52,15 @@ impl TapDevice {
         let device = options.read(true).write(true).custom_flags(libc::O_NONBLOCK);
         let device = device.open("/dev/net/tun")?;
         let flags = short(libc::IFF_TAP | libc::IFF_NO_PI);
-        Request::new(&tap.name, &flags).send(device.as_fd(), libc::TUNSETIFF)?;
+        IoctlRequest::new(&tap.name, &flags).send(device.as_fd(), libc::TUNSETIFF)?;
         let mac = [&libc::ARPHRD_ETHER.to_ne_bytes()[..], &tap.mac].concat();
-        Request::new(&tap.name, &mac).send(device.as_fd(), libc::SIOCSIFHWADDR)?;
+        IoctlRequest::new(&tap.name, &mac).send(device.as_fd(), libc::SIOCSIFHWADDR)?;
         set_address(tap)?;
         let device = crate::sys::watch(device.into())?;
         Ok(Self { name: tap.name.clone(), device, buffer: vec![0; FRAME_MAX] })
     }
 
-    pub(crate) fn raise(&self) {
+    pub(crate) fn bring_up(&self) {
         if let Err(error) = add_flag(&self.name, libc::IFF_UP) {
             tracing::error!("Cannot bring the interface {} up: {error}", self.name);
         }
@@ -91,7 +91,7 @@ impl TapDevice {
 /// Keeps the other flags, which the `pre-up` script may have set.
 fn add_flag(name: &str, flag: libc::c_int) -> io::Result<()> {
     let (socket, mut request) =
-        (Socket::new(Domain::IPV4, Type::DGRAM, None)?, Request::new(name, &[]));
+        (Socket::new(Domain::IPV4, Type::DGRAM, None)?, IoctlRequest::new(name, &[]));
     request.send(socket.as_fd(), libc::SIOCGIFFLAGS)?;
     request.0[libc::IFNAMSIZ..].iter_mut().zip(short(flag)).for_each(|(byte, bits)| *byte |= bits);
     request.send(socket.as_fd(), libc::SIOCSIFFLAGS)
@@ -106,13 +106,13 @@ fn set_address(tap: &Tap) -> io::Result<()> {
                 [(libc::SIOCSIFADDR, address.to_bits()), (libc::SIOCSIFNETMASK, mask)]
             {
                 let sockaddr = [&short(libc::AF_INET)[..], &[0, 0], &bits.to_be_bytes()].concat();
-                Request::new(&tap.name, &sockaddr).send(socket.as_fd(), code)?;
+                IoctlRequest::new(&tap.name, &sockaddr).send(socket.as_fd(), code)?;
             }
             Ok(())
         }
         IpAddr::V6(address) => {
             let index = nix::net::if_::if_nametoindex(tap.name.as_str())?;
-            let mut request = Request([0; 40]);
+            let mut request = IoctlRequest([0; 40]);
             request.0[..16].copy_from_slice(&address.octets());
             request.0[16..20].copy_from_slice(&u32::from(tap.prefix_len).to_ne_bytes());
             request.0[20..24].copy_from_slice(&index.to_ne_bytes());

@@ -1,12 +1,12 @@
-//! Threads beside the loop.
+//! Creates the daemon's helper threads.
 
 use std::thread::Builder;
 
-/// Room for a thread that writes to files and sockets. In a daemon whose memory
-/// is locked every page of a stack is there from the start, used or not.
-const SMALL: usize = 256 << 10;
+/// Enough for a thread that writes to files and sockets. A daemon that locks its memory keeps every
+/// page of a stack resident, used or not.
+const SMALL_STACK_BYTES: usize = 256 << 10;
 
-/// A thread that lives as long as the daemon and calls nothing deep.
+/// A builder for a long-lived thread that needs only a small stack.
 pub(crate) fn small(name: &str) -> Builder {
-    Builder::new().name(name.into()).stack_size(SMALL)
+    Builder::new().name(name.into()).stack_size(SMALL_STACK_BYTES)
 }

@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use sansio::Mono;
 
-/// So much local traffic is worth a trim.
-const BYTES: usize = 64 << 10;
-/// Under steady load, this is also the least time between two trims.
+/// How many bytes of messages trigger a trim.
+const THRESHOLD_BYTES: usize = 64 << 10;
+/// How long after the trigger the trim runs. Under steady load, this is also the interval between
+/// trims.
 const DELAY: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Default)]
@@ -21,7 +22,7 @@ pub(crate) struct HeapTrim {
 impl HeapTrim {
     pub(crate) fn count(&mut self, now: Mono, bytes: usize) {
         self.bytes = self.bytes.saturating_add(bytes);
-        if self.bytes >= BYTES {
+        if self.bytes >= THRESHOLD_BYTES {
             self.due.get_or_insert(now + DELAY);
         }
     }
@@ -33,7 +34,7 @@ impl HeapTrim {
     pub(crate) fn run_if_due(&mut self, now: Mono) {
         if self.due.is_some_and(|due| due <= now) {
             *self = Self::default();
-            crate::sys::give_memory_back();
+            crate::sys::trim_heap();
         }
     }
 }

@@ -1,5 +1,4 @@
-//! Units of the service manager: each question on a task of its own, with an
-//! end to every wait.
+//! Executes `Output::Unit`. Each call to the service manager runs on its own task, with a timeout.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -9,29 +8,30 @@ use std::time::Duration;
 use sansio::edge::{Input, UnitAnswer, UnitCall, UnitId, UnitRefusal};
 use tokio::sync::mpsc;
 
-/// Answers one question, or carries out one order. It may take as long as it
-/// likes: the driver gives it up when its time is over.
+/// Makes one call to the service manager. It needs no timeout of its own, because the driver drops
+/// the future when the call's timeout expires.
+#[deprecated = "later:Units=UnitHandler"]
 pub type Units =
     Arc<dyn Fn(UnitCall) -> Pin<Box<dyn Future<Output = UnitAnswer> + Send>> + Send + Sync>;
 
-/// Has `call` answered into the inbox.
-pub(crate) fn ask<R: Send + 'static>(
-    units: Option<&Units>,
+/// Starts a call. Its answer arrives in the inbox.
+pub(crate) fn start_call<R: Send + 'static>(
+    handler: Option<&Units>,
     id: UnitId,
     call: UnitCall,
     inbox: mpsc::UnboundedSender<Input<R>>,
 ) {
-    let time = Duration::from_millis(call.timeout_ms);
-    let Some(answer) = units.map(|units| units(call)) else {
+    let timeout = Duration::from_millis(call.timeout_ms);
+    let Some(answer) = handler.map(|handler| handler(call)) else {
         let why = "this daemon has no connection to a service manager".to_owned();
         let answer = UnitAnswer::Refused(UnitRefusal::Unreachable(why));
         let _ = inbox.send(Input::Unit { id, answer });
         return;
     };
     tokio::spawn(async move {
-        let answer = tokio::time::timeout(time, answer).await;
+        let answer = tokio::time::timeout(timeout, answer).await;
         let answer = answer.unwrap_or(UnitAnswer::Refused(UnitRefusal::NoAnswer));
-        // Nobody listens any more when the daemon ends.
+        // This fails only while the daemon exits.
         let _ = inbox.send(Input::Unit { id, answer });
     });
 }
@@ -46,7 +46,7 @@ mod tests {
 
     async fn answer(units: Option<Units>) -> Input<()> {
         let (inbox, mut answers) = mpsc::unbounded_channel();
-        ask(units.as_ref(), UnitId(3), call(20), inbox);
+        start_call(units.as_ref(), UnitId(3), call(20), inbox);
         answers.recv().await.expect("an answer")
     }
 
@@ -58,13 +58,13 @@ mod tests {
         let accepts: Units = Arc::new(|_| Box::pin(std::future::ready(UnitAnswer::Accepted)));
         let accepted = UnitAnswer::Accepted;
         assert_eq!(answer(Some(accepts)).await, Input::Unit { id: UnitId(3), answer: accepted });
-        let nobody = answer(None).await;
+        let without_handler = answer(None).await;
         assert!(
             matches!(
-                nobody,
+                without_handler,
                 Input::Unit { answer: UnitAnswer::Refused(UnitRefusal::Unreachable(_)), .. }
             ),
-            "{nobody:?}"
+            "{without_handler:?}"
         );
     }
 }

@@ -13,23 +13,23 @@ use tokio::sync::mpsc;
 
 use crate::sys;
 
-/// A signal that means something.
+/// What a signal requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Asked {
+pub(crate) enum SignalRequest {
     Stop,
-    /// SIGQUIT: as `Stop`, but for who looks after others.
+    /// SIGQUIT. A supervising daemon takes it as a request to panic the node, and others as `Stop`.
     Quit,
     Reload,
     DumpRecording,
 }
 
-/// How far ahead a timer must be to be left as it is, though the deadline is later.
-const EARLY: Duration = Duration::from_millis(50);
+/// An armed timer that is further away than this is left as it is when the deadline moves later.
+const REARM_MARGIN: Duration = Duration::from_millis(50);
 
-/// A deadline that wakes the loop to the nanosecond, on CLOCK_BOOTTIME.
+/// Wakes the loop at a deadline on `CLOCK_BOOTTIME`, with nanosecond resolution.
 pub(crate) struct Timer {
     timer: TimerFd,
-    /// A second descriptor of the same timer, for the runtime.
+    /// A duplicate of the timer's descriptor, which the runtime polls.
     readable: AsyncFd<OwnedFd>,
     set: Option<Mono>,
 }
@@ -42,18 +42,21 @@ impl Timer {
         Ok(Self { timer, readable, set: None })
     }
 
-    /// A timer that is set for an earlier time stays: the loop finds nothing due then
-    /// and sets it anew, which costs less than a system call for each token. One that is
-    /// about to fire would wake the loop for nothing.
+    /// Arms the timer for `at`, or disarms it.
+    ///
+    /// A timer that is armed for an earlier time is left as it is. The loop then wakes once for
+    /// nothing and arms it again, which is cheaper than a system call for each token. That does not
+    /// pay if the timer is about to fire, so it is moved then.
     pub(crate) fn set(&mut self, at: Option<Mono>) {
-        let soon = crate::clock::mono() + EARLY;
-        let early = self.set.is_some_and(|set| set > soon && at.is_none_or(|at| set <= at));
-        if self.set == at || early {
+        let soon = crate::clock::mono() + REARM_MARGIN;
+        let is_armed_earlier =
+            self.set.is_some_and(|set| set > soon && at.is_none_or(|at| set <= at));
+        if self.set == at || is_armed_earlier {
             return;
         }
         self.set = at;
         let done = match at {
-            // Zero would disarm; a deadline in the past fires at once.
+            // A time of zero would disarm the timer. Any other time in the past fires at once.
             Some(at) => {
                 let at = TimeSpec::from_duration(Duration::from_nanos(at.0.max(1)));
                 self.timer.set(Expiration::OneShot(at), TimerSetTimeFlags::TFD_TIMER_ABSTIME)
@@ -65,10 +68,11 @@ impl Timer {
         }
     }
 
-    /// What the runtime knows may be of a time that was replaced since.
+    /// Ready once the deadline has passed. The time is checked, because the runtime's readiness may
+    /// be left over from a deadline that has been replaced.
     pub(crate) fn poll_expired(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         while let Poll::Ready(Ok(mut ready)) = self.readable.poll_read_ready(cx) {
-            // Reading would clear it too, but setting it again does both.
+            // The timer need not be read, because arming it again clears its expiration.
             ready.clear_ready();
             if self.set.is_some_and(|at| at <= crate::clock::mono()) {
                 self.set = None;
@@ -79,43 +83,43 @@ impl Timer {
     }
 }
 
-/// The signals that the driver answers. Each has a task that waits for it: asking seven
-/// in each turn would cost more than a token does.
+/// The signals that the driver handles. Each has its own task, because polling seven signals in
+/// each turn would cost more than handling a token.
 pub(crate) struct Signals {
-    asked: mpsc::UnboundedReceiver<Asked>,
-    /// Taken while waiting.
-    held: Option<Asked>,
+    requests: mpsc::UnboundedReceiver<SignalRequest>,
+    /// A request that was received while waiting.
+    held: Option<SignalRequest>,
 }
 
 impl Signals {
-    /// The last three switch on, write and switch off the reference's flight recorder:
-    /// administrators send them without a thought, and nobody may die of one.
+    /// SIGUSR1, SIGTRAP and SIGUSR2 enable, write and disable upstream's blackbox. Administrators
+    /// send them routinely, so they must not kill the daemon.
     pub(crate) fn new() -> std::io::Result<Self> {
-        let heeded = [
-            (SignalKind::terminate(), Asked::Stop),
-            (SignalKind::interrupt(), Asked::Stop),
-            (SignalKind::quit(), Asked::Quit),
-            (SignalKind::hangup(), Asked::Reload),
-            (SignalKind::user_defined1(), Asked::DumpRecording),
-            (SignalKind::from_raw(libc::SIGTRAP), Asked::DumpRecording),
-            (SignalKind::user_defined2(), Asked::DumpRecording),
+        let handled = [
+            (SignalKind::terminate(), SignalRequest::Stop),
+            (SignalKind::interrupt(), SignalRequest::Stop),
+            (SignalKind::quit(), SignalRequest::Quit),
+            (SignalKind::hangup(), SignalRequest::Reload),
+            (SignalKind::user_defined1(), SignalRequest::DumpRecording),
+            (SignalKind::from_raw(libc::SIGTRAP), SignalRequest::DumpRecording),
+            (SignalKind::user_defined2(), SignalRequest::DumpRecording),
         ];
-        let (told, asked) = mpsc::unbounded_channel();
-        for (kind, means) in heeded {
-            let (mut signal, told) = (signal(kind)?, told.clone());
+        let (sender, requests) = mpsc::unbounded_channel();
+        for (kind, request) in handled {
+            let (mut signal, sender) = (signal(kind)?, sender.clone());
             tokio::spawn(async move {
-                while signal.recv().await.is_some() && told.send(means).is_ok() {}
+                while signal.recv().await.is_some() && sender.send(request).is_ok() {}
             });
         }
-        Ok(Self { asked, held: None })
+        Ok(Self { requests, held: None })
     }
 
     pub(crate) fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        self.asked.poll_recv(cx).map(|asked| self.held = asked)
+        self.requests.poll_recv(cx).map(|request| self.held = request)
     }
 
-    /// Also what came while the loop was busy.
-    pub(crate) fn take(&mut self) -> Option<Asked> {
-        self.held.take().or_else(|| self.asked.try_recv().ok())
+    /// Takes the next request without waiting.
+    pub(crate) fn take(&mut self) -> Option<SignalRequest> {
+        self.held.take().or_else(|| self.requests.try_recv().ok())
     }
 }

@@ -1,9 +1,9 @@
-//! The driver's test core: does what datagrams tell it and tells what happens.
+//! The core of the driver's test daemon, which tests control with datagrams.
 //!
-//! One timer ticks with a fixed period and keeps the worst lateness. A datagram
-//! is a command in words (see [`Tester::command`]); everything else that
-//! happens is reported in words to whoever commanded last. It sleeps when told,
-//! which no real core may: so a test can make the loop late.
+//! Each datagram is a text command; see [`Tester::command`]. The core reports all other inputs as
+//! text to the sender of the latest command. A periodic timer counts ticks and keeps the worst
+//! lateness. Unlike a real core, this one sleeps on command, so that a test can delay the event
+//! loop.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -17,23 +17,21 @@ use sansio::{
     Cancel, Core, Elided, Job, JobId, Mono, Now, Outbox, Record, RecordError, Recorded, Secrets,
 };
 
-/// What a tester is made from.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Setup {
-    /// Milliseconds between ticks; 0: no timer.
+    /// The interval between ticks. 0 disables the timer.
     pub(crate) period_ms: u64,
-    /// Log lines at each tick.
+    /// How many lines are logged at each tick.
     pub(crate) lines: u32,
-    /// See [`Core::pause_limit`]; 0: none.
+    /// See [`Core::pause_limit`]. 0 means no limit.
     pub(crate) pause_limit_ms: u64,
-    /// Whether it goes on when it is asked to stop.
+    /// Whether the core ignores `Stop`.
     pub(crate) stubborn: bool,
-    /// Bytes of padding in a snapshot; [`u32::MAX`]: no snapshots.
+    /// How many bytes of padding a snapshot has. [`u32::MAX`] disables snapshots.
     pub(crate) snapshot_padding: u32,
 }
 
 impl Setup {
-    /// For the recorder's header.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut w = Writer::new();
         w.u64(self.period_ms).u32(self.lines).u64(self.pause_limit_ms).u8(self.stubborn.into());
@@ -41,7 +39,6 @@ impl Setup {
         w.finish()
     }
 
-    /// From the recorder's header.
     pub(crate) fn decode(r: &mut Reader<'_>) -> Result<Self, RecordError> {
         Ok(Self {
             period_ms: r.u64("a period")?,
@@ -53,12 +50,10 @@ impl Setup {
     }
 }
 
-/// Slow work for tests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Work {
-    /// Counts milliseconds until it has enough or is cancelled.
+    /// Sleeps for this many milliseconds unless it is cancelled, and returns how many have passed.
     Count(u64),
-    /// Panics.
     Panic,
 }
 
@@ -84,7 +79,6 @@ impl Job for Work {
     }
 }
 
-/// The test core.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Tester {
     setup: Setup,
@@ -92,14 +86,13 @@ pub(crate) struct Tester {
     ticks: u64,
     worst_late: Duration,
     inputs: u64,
-    commander: Option<SocketAddr>,
-    /// For the children that are asked for from now on.
-    care: Care,
+    controller: Option<SocketAddr>,
+    /// The options of the children that are spawned from now on.
+    spawn_options: Care,
     out: Outbox<Output<Work>>,
 }
 
 impl Tester {
-    /// A tester that has just come up.
     pub(crate) fn new(now: Now, setup: Setup) -> Self {
         let period = Duration::from_millis(setup.period_ms);
         let mut out = Outbox::with_bound(1 << 20);
@@ -110,19 +103,19 @@ impl Tester {
             ticks: 0,
             worst_late: Duration::ZERO,
             inputs: 0,
-            commander: None,
-            care: Care::default(),
+            controller: None,
+            spawn_options: Care::default(),
             out,
         }
     }
 
-    fn tell(&mut self, text: String) {
-        if let Some(to) = self.commander {
+    fn report(&mut self, text: String) {
+        if let Some(to) = self.controller {
             self.out.push(Output::Send { link: Link(0), to, bytes: text.into_bytes() });
         }
     }
 
-    /// `persist ID NAME SIZE`: a file of this size.
+    /// `persist ID NAME SIZE` persists a file of this size.
     fn persist(&mut self, words: &[&str]) {
         let number = |at: usize| words.get(at).and_then(|word| word.parse::<u64>().ok());
         let id = PersistId(number(1).unwrap_or(0));
@@ -130,7 +123,7 @@ impl Tester {
         self.out.push(Output::Persist { id, name: words[2].into(), bytes: vec![b'x'; size] });
     }
 
-    /// `files ID LANE NAME SIZE`: a new file of this size.
+    /// `files ID LANE NAME SIZE` creates a file of this size and renames it to `NAME`.
     fn files(&mut self, words: &[&str]) {
         let number = |at: usize| words.get(at).and_then(|word| word.parse::<u64>().ok());
         let number = |at| number(at).unwrap_or(0);
@@ -166,23 +159,23 @@ impl Tester {
         });
     }
 
-    /// `VERB ARGUMENT...`; an unknown verb is echoed.
+    /// Executes `VERB ARGUMENT...`. An unknown command is echoed.
     fn command(&mut self, text: &str) {
         let words: Vec<&str> = text.split(' ').collect();
         let number = |at: usize| words.get(at).and_then(|w| w.parse::<u64>().ok()).unwrap_or(0);
         match words[0] {
             "stats" => {
                 let (ticks, late) = (self.ticks, self.worst_late.as_micros());
-                self.tell(format!("stats {ticks} {late} {}", self.inputs));
+                self.report(format!("stats {ticks} {late} {}", self.inputs));
             }
             "sleep" => std::thread::sleep(Duration::from_millis(number(1))),
-            "care" => self.care = care(&words[1..]),
+            "care" => self.spawn_options = parse_spawn_options(&words[1..]),
             // spawn CHILD TIMEOUT_MS STDOUT_MAX STDIN PROGRAM ARGUMENT...
             "spawn" if words.len() > 5 => self.out.push(Output::Spawn(Spawn {
                 child: Child(number(1)),
                 timeout_ms: number(2),
                 stdout_max: u32::try_from(number(3)).unwrap_or(u32::MAX),
-                care: self.care.clone(),
+                care: self.spawn_options.clone(),
                 stdin: words[4].replace('-', "").into_bytes(),
                 program: words[5].into(),
                 args: words[6..].iter().map(|word| word.replace('\u{a0}', " ")).collect(),
@@ -198,10 +191,10 @@ impl Tester {
             "panic" => panic!("as asked"),
             "cancel" => self.out.push(Output::CancelJob(JobId(number(1)))),
             "log" => self.log_lines(number(1)),
-            "debug" => self.say(Level::Debug, text.into()),
+            "debug" => self.log(Level::Debug, text.into()),
             "send" => {
                 for n in 0..number(1) {
-                    self.tell(format!("{n}"));
+                    self.report(format!("{n}"));
                 }
             }
             "exit" => self.out.push(Output::Exit { code: u8::try_from(number(1)).unwrap_or(1) }),
@@ -228,7 +221,7 @@ impl Tester {
                 let event = sansio::observe::Event::Mark { text: text.into() };
                 self.out.push(Output::Observe(event));
             }
-            _ => self.tell(text.to_string()),
+            _ => self.report(text.to_string()),
         }
     }
 
@@ -238,24 +231,24 @@ impl Tester {
         self.out.push(Output::Frame { conn, frame });
     }
 
-    fn say(&mut self, level: Level, text: String) {
+    fn log(&mut self, level: Level, text: String) {
         self.out.push(Output::Log { part: "core", level, text });
     }
 
     fn log_lines(&mut self, count: u64) {
         for n in 0..count {
             let text = format!("line {n} of tick {} {}", self.ticks, "=".repeat(100));
-            self.say(Level::Info, text);
+            self.log(Level::Info, text);
         }
     }
 
     fn child(&mut self, child: Child, event: &ChildEvent) {
         let number = child.0;
-        self.tell(match event {
+        self.report(match event {
             ChildEvent::SpawnFailed { errno, .. } => format!("child {number} failed {errno}"),
             ChildEvent::NoSecret { why } => format!("child {number} without secret: {why}"),
-            ChildEvent::Exited { code, said } => {
-                let both = [&said.stdout[..], &said.stderr[..]].concat();
+            ChildEvent::Exited { code, said: output } => {
+                let both = [&output.stdout[..], &output.stderr[..]].concat();
                 format!("child {number} exited {code} {}", String::from_utf8_lossy(&both))
             }
             ChildEvent::Signalled { signal, .. } => format!("child {number} signalled {signal}"),
@@ -263,10 +256,10 @@ impl Tester {
         });
     }
 
-    /// Requests are answered with their own body.
-    fn framed(&mut self, conn: Conn, frame: &Frame) {
+    /// Reports a frame, and answers a request with its own body.
+    fn on_frame(&mut self, conn: Conn, frame: &Frame) {
         let (channel, id, len) = (frame.channel, frame.id, frame.body.len());
-        self.tell(format!("frame {} {channel:?} {id} {len}", conn.0));
+        self.report(format!("frame {} {channel:?} {id} {len}", conn.0));
         if channel == Channel::Request {
             let answer = Frame { channel: Channel::Response, ..frame.clone() };
             self.out.push(Output::Frame { conn, frame: answer });
@@ -282,54 +275,54 @@ impl Core for Tester {
         self.inputs += 1;
         match input {
             Input::Datagram { from, bytes, .. } => {
-                self.commander = Some(from);
+                self.controller = Some(from);
                 self.command(&String::from_utf8_lossy(&bytes));
             }
             Input::Child { child, event } => self.child(child, &event),
-            Input::Frame { conn, frame } => self.framed(conn, &frame),
+            Input::Frame { conn, frame } => self.on_frame(conn, &frame),
             Input::Accepted { conn, service, peer } => {
-                self.tell(format!("accepted {} {service} {}", conn.0, peer.uid));
+                self.report(format!("accepted {} {service} {}", conn.0, peer.uid));
             }
             Input::Connected { conn, peer } => {
-                self.tell(format!("connected {} {}", conn.0, peer.uid));
+                self.report(format!("connected {} {}", conn.0, peer.uid));
             }
-            Input::Closed { conn, why } => self.tell(format!("closed {} {why}", conn.0)),
-            Input::Blocked(conn) => self.tell(format!("blocked {}", conn.0)),
-            Input::Writable(conn) => self.tell(format!("writable {}", conn.0)),
-            Input::Persisted(id) => self.tell(format!("persisted {}", id.0)),
+            Input::Closed { conn, why } => self.report(format!("closed {} {why}", conn.0)),
+            Input::Blocked(conn) => self.report(format!("blocked {}", conn.0)),
+            Input::Writable(conn) => self.report(format!("writable {}", conn.0)),
+            Input::Persisted(id) => self.report(format!("persisted {}", id.0)),
             Input::PersistFailed { id, errno } => {
-                self.tell(format!("unpersisted {} {errno}", id.0));
+                self.report(format!("unpersisted {} {errno}", id.0));
             }
-            Input::FilesDone { id, outcome: Ok(_) } => self.tell(format!("files {} done", id.0)),
+            Input::FilesDone { id, outcome: Ok(_) } => self.report(format!("files {} done", id.0)),
             Input::FilesDone { id, outcome: Err(failed) } => {
-                self.tell(format!("files {} failed {} {:?}", id.0, failed.step, failed.error));
+                self.report(format!("files {} failed {} {:?}", id.0, failed.step, failed.error));
             }
-            Input::JobDone { id, outcome } => self.tell(format!("job {} done {outcome}", id.0)),
-            Input::JobFailed { id, why } => self.tell(format!("job {} failed {why}", id.0)),
+            Input::JobDone { id, outcome } => self.report(format!("job {} done {outcome}", id.0)),
+            Input::JobFailed { id, why } => self.report(format!("job {} failed {why}", id.0)),
             Input::Paused { ms } => {
                 let due = self.next_tick.is_some_and(|at| at <= now.mono);
-                self.tell(format!("paused {ms} {}", if due { "early" } else { "ticked" }));
+                self.report(format!("paused {ms} {}", if due { "early" } else { "ticked" }));
             }
             Input::Named { .. } => {}
-            Input::Machine(machine) => self.tell(format!("{machine:?}")),
-            Input::Unit { id, answer } => self.tell(format!("unit {} {answer:?}", id.0)),
-            Input::Process(event) => self.tell(format!("{event:?}")),
-            Input::Dialed { conn } => self.tell(format!("dialed {}", conn.0)),
+            Input::Machine(machine) => self.report(format!("{machine:?}")),
+            Input::Unit { id, answer } => self.report(format!("unit {} {answer:?}", id.0)),
+            Input::Process(event) => self.report(format!("{event:?}")),
+            Input::Dialed { conn } => self.report(format!("dialed {}", conn.0)),
             Input::DialFailed { conn, error, why } => {
-                self.tell(format!("dial-failed {} {error:?} {why}", conn.0));
+                self.report(format!("dial-failed {} {error:?} {why}", conn.0));
             }
-            Input::Listening(id) => self.tell(format!("listening {}", id.0)),
-            Input::ListenFailed { id, why } => self.tell(format!("listen-failed {} {why}", id.0)),
+            Input::Listening(id) => self.report(format!("listening {}", id.0)),
+            Input::ListenFailed { id, why } => self.report(format!("listen-failed {} {why}", id.0)),
             Input::Incoming { conn, address, .. } => {
-                self.tell(format!("incoming {} {address}", conn.0));
+                self.report(format!("incoming {} {address}", conn.0));
             }
-            Input::Refused(to) => self.tell(format!("refused {to}")),
-            Input::Links { up, why } => self.tell(format!("links {up} {why}")),
-            Input::ConfigRead(read) => self.tell(format!("config {read:?}")),
-            Input::Counters(counters) => self.tell(format!("counters {counters:?}")),
-            Input::Reload => self.tell("reload".into()),
+            Input::Refused(to) => self.report(format!("refused {to}")),
+            Input::Links { up, why } => self.report(format!("links {up} {why}")),
+            Input::ConfigRead(read) => self.report(format!("config {read:?}")),
+            Input::Counters(counters) => self.report(format!("counters {counters:?}")),
+            Input::Reload => self.report("reload".into()),
             Input::Stop => {
-                self.tell("stop".into());
+                self.report("stop".into());
                 if !self.setup.stubborn {
                     self.out.push(Output::Exit { code: 0 });
                 }
@@ -360,7 +353,7 @@ impl Core for Tester {
 }
 
 impl Recorded for Tester {
-    /// A datagram that begins with `secret ` is one: only its number is kept.
+    /// In a datagram that starts with `secret `, the rest is replaced by its number.
     fn redact(input: &Input<u64>, secrets: &mut Secrets) -> Record {
         if let Input::Datagram { link, from, bytes } = input
             && let Some(secret) = bytes.strip_prefix(b"secret ")
@@ -384,9 +377,9 @@ impl Recorded for Tester {
             return None;
         }
         let mut w = Writer::new();
-        let commander = self.commander.map_or(String::new(), |to| to.to_string());
+        let controller = self.controller.map_or(String::new(), |to| to.to_string());
         w.blob(&self.setup.encode()).u64(self.next_tick.map_or(0, |at| at.0)).u64(self.ticks);
-        w.u64(u64::try_from(self.worst_late.as_nanos()).ok()?).u64(self.inputs).text(&commander);
+        w.u64(u64::try_from(self.worst_late.as_nanos()).ok()?).u64(self.inputs).text(&controller);
         w.blob(&vec![0; self.setup.snapshot_padding as usize]);
         Some(w.finish())
     }
@@ -401,7 +394,7 @@ impl Recorded for Tester {
         tester.ticks = r.u64("ticks")?;
         tester.worst_late = Duration::from_nanos(r.u64("lateness")?);
         tester.inputs = r.u64("inputs")?;
-        tester.commander = r.text(100, "an address")?.parse().ok();
+        tester.controller = r.text(100, "an address")?.parse().ok();
         Ok(tester)
     }
 }
@@ -410,8 +403,9 @@ impl Daemon for Tester {
     type Jobs = Work;
 }
 
-/// `care stderr=MAX user=UID gid=GID secret=FILE told=yes alone=yes name=NAME`, any of them.
-fn care(words: &[&str]) -> Care {
+/// Parses `care stderr=MAX user=UID gid=GID secret=FILE told=yes alone=yes name=NAME`. Each setting
+/// is optional.
+fn parse_spawn_options(words: &[&str]) -> Care {
     let value = |key: &str| words.iter().find_map(|word| word.strip_prefix(key));
     let number = |key: &str| value(key).and_then(|text| text.parse().ok()).unwrap_or(0);
     let secret = |file: &str| edge::Secret { variable: "SECRET".into(), file: file.into() };

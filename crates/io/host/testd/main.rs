@@ -1,5 +1,5 @@
-//! The driver's test daemon: a [`Tester`] in a process, set up by `KEY=VALUE`
-//! arguments. It says the port of its link on standard output.
+//! The driver's test daemon: runs a [`Tester`], configured by `KEY=VALUE` arguments. It prints the
+//! UDP port of its link on stdout.
 
 mod core;
 
@@ -48,8 +48,8 @@ fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) {
         "state" => config.state_folder = Some(value.into()),
         "pidfile" => config.pid_file = Some(value.into()),
         "record" => config.recorder = Some(recorder::Config::in_folder(value.into())),
-        "segment" => recorder(config).segment_bytes = number() as usize,
-        "segments" => recorder(config).segments = number() as usize,
+        "segment" => recording(config).segment_bytes = number() as usize,
+        "segments" => recording(config).segments = number() as usize,
         "observe" => config.observations = Some(value.into()),
         "privileges" => config.privileges = Some(role(value).privileges()),
         "user" => {
@@ -92,7 +92,7 @@ fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) {
     }
 }
 
-fn recorder(config: &mut Config) -> &mut recorder::Config {
+fn recording(config: &mut Config) -> &mut recorder::Config {
     config.recorder.as_mut().expect("record= first")
 }
 

@@ -1,30 +1,30 @@
-//! The environment of a child that waits for its start.
+//! A compact form of the environment of a child that waits to be started.
 //!
-//! A thousand may wait at once. As pairs of texts their environments would be tens of
-//! thousands of small pieces of memory, among which lies what the daemon keeps for
-//! long: little of it could be given back afterwards.
+//! A thousand children may wait at once. As pairs of strings, their environments would be tens of
+//! thousands of small allocations, interleaved with long-lived ones. Little of that memory could be
+//! returned to the kernel afterwards.
 
-/// Names and values in one piece.
+/// All names and values in one allocation.
 #[derive(Debug)]
-pub(crate) struct Variables {
+pub(crate) struct PackedEnv {
     text: Box<str>,
-    /// Where each name and each value ends.
+    /// The end offset in `text` of each name and each value.
     ends: Box<[usize]>,
 }
 
-impl Variables {
+impl PackedEnv {
     pub(crate) fn pack(pairs: &[(String, String)]) -> Self {
-        let words = || pairs.iter().flat_map(|(name, value)| [name, value]);
-        let mut text = String::with_capacity(words().map(String::len).sum());
+        let strings = || pairs.iter().flat_map(|(name, value)| [name, value]);
+        let mut text = String::with_capacity(strings().map(String::len).sum());
         let mut ends = Vec::with_capacity(2 * pairs.len());
-        for word in words() {
-            text.push_str(word);
+        for string in strings() {
+            text.push_str(string);
             ends.push(text.len());
         }
         Self { text: text.into(), ends: ends.into() }
     }
 
-    /// Name and value of each, in order.
+    /// The names and values, in their original order.
     pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         let mut begin = 0;
         self.ends.chunks_exact(2).map(move |ends| {
@@ -43,7 +43,7 @@ mod tests {
     fn what_is_packed_comes_out_as_it_was() {
         let pairs = [("PATH", "/bin"), ("", ""), ("a", ""), ("b", "ü=\0\n"), ("a", "again")];
         let owned = pairs.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        assert_eq!(Variables::pack(&owned).pairs().collect::<Vec<_>>(), pairs);
-        assert_eq!(Variables::pack(&[]).pairs().count(), 0);
+        assert_eq!(PackedEnv::pack(&owned).pairs().collect::<Vec<_>>(), pairs);
+        assert_eq!(PackedEnv::pack(&[]).pairs().count(), 0);
     }
 }

@@ -1,4 +1,5 @@
-//! The pipes to and from a child, none of which may make the loop or the child wait.
+//! Non-blocking pipes to and from a child. Neither the event loop nor the child ever waits for the
+//! other.
 
 use std::io::{self, ErrorKind};
 use std::os::fd::{AsFd, OwnedFd};
@@ -6,8 +7,8 @@ use std::os::fd::{AsFd, OwnedFd};
 use nix::errno::Errno;
 use tokio::net::unix::pipe;
 
-/// Writes standard input and closes it; a child that does not read it is its own affair.
-pub(crate) async fn feed(stdin: Option<(pipe::Sender, Vec<u8>)>) {
+/// Writes the child's stdin and closes it. It is no error if the child does not read it.
+pub(crate) async fn write_stdin(stdin: Option<(pipe::Sender, Vec<u8>)>) {
     let Some((pipe, bytes)) = stdin else { return };
     let mut rest = &bytes[..];
     while !rest.is_empty() {
@@ -22,11 +23,11 @@ pub(crate) async fn feed(stdin: Option<(pipe::Sender, Vec<u8>)>) {
     }
 }
 
-/// The first bytes of an output; the rest is read and dropped, so that the
-/// child never waits for us.
+/// Captures the first bytes of a child's stdout or stderr. The rest is read and discarded, so that
+/// the child does not block on a full pipe.
 pub(crate) struct Capture {
     pipe: Option<pipe::Receiver>,
-    pub(crate) kept: Vec<u8>,
+    pub(crate) captured: Vec<u8>,
     max: usize,
 }
 
@@ -34,11 +35,12 @@ impl Capture {
     pub(crate) fn new(pipe: Option<OwnedFd>, max: u32) -> io::Result<Self> {
         let max = max as usize;
         let pipe = pipe.map(pipe::Receiver::from_owned_fd).transpose()?;
-        Ok(Self { pipe, kept: Vec::new(), max })
+        Ok(Self { pipe, captured: Vec::new(), max })
     }
 
-    /// Reads once; waits for ever at the end, as `select!` wants it.
-    pub(crate) async fn pump(&mut self) {
+    /// Waits for data and reads once. After the end of the output it never completes, which suits a
+    /// branch of `select!`.
+    pub(crate) async fn read_some(&mut self) {
         let Some(pipe) = &self.pipe else { return std::future::pending().await };
         // Waiting for a pipe that is never empty does not yield. Without this, a child that
         // prints in a loop could hold up the event loop and its own timeout.
@@ -49,7 +51,7 @@ impl Capture {
         }
     }
 
-    /// Apart from the waiting, which would hold the buffer for each child that runs.
+    /// This is not async, so that the buffer is not part of the future of every running child.
     fn read(&mut self) {
         let mut buffer = [0; 4096];
         let Some(pipe) = &self.pipe else { return };
@@ -61,12 +63,12 @@ impl Capture {
         }
     }
 
-    /// Takes what the child left in the pipe. A background process of the
-    /// child may hold the pipe open and go on writing: it is not waited for.
+    /// Reads what the exited child has left in the pipe. It does not wait for the end of the
+    /// output, because a background process of the child may keep the pipe open.
     pub(crate) fn drain(&mut self) {
         let Some(pipe) = self.pipe.take() else { return };
         let mut buffer = [0; 4096];
-        while self.kept.len() < self.max {
+        while self.captured.len() < self.max {
             match nix::unistd::read(pipe.as_fd(), &mut buffer) {
                 Ok(len) if len > 0 => self.keep(&buffer[..len]),
                 Err(Errno::EINTR) => {}
@@ -76,7 +78,7 @@ impl Capture {
     }
 
     fn keep(&mut self, bytes: &[u8]) {
-        let room = self.max - self.kept.len();
-        self.kept.extend_from_slice(&bytes[..bytes.len().min(room)]);
+        let room = self.max - self.captured.len();
+        self.captured.extend_from_slice(&bytes[..bytes.len().min(room)]);
     }
 }

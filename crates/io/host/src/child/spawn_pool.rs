@@ -1,42 +1,42 @@
-//! Threads that start children.
+//! The threads that start children.
 //!
-//! An exec on storage that hangs must not stop the loop, so children are started
-//! elsewhere. A new thread for each would be a good part of what a short action
-//! costs: one that is done waits a while for the next.
+//! An exec on hung storage must not stall the event loop, so children are started on other threads.
+//! Creating a thread is a large share of the cost of a short action, so an idle thread waits a
+//! while for the next start.
 
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
 
-/// One start.
 type Work = Box<dyn FnOnce() + Send>;
-/// Threads that wait, and where each gets its next work from.
+/// The idle threads, each with its channel. The one that became idle last is at the end.
 type Idle = Vec<(ThreadId, mpsc::Sender<Work>)>;
 
-/// How long a thread waits for work before it ends.
-const IDLE: Duration = Duration::from_secs(2);
-/// Starting calls nothing deep; the child has a stack of its own.
-const STACK: usize = 128 << 10;
+/// How long an idle thread waits for work before it exits.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// A start needs little stack, and the child has its own.
+const STACK_BYTES: usize = 128 << 10;
 
-/// Those that have nothing to do, the last one done at the end.
+/// An unbounded pool of threads.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Starters(Arc<Mutex<Idle>>);
+pub(crate) struct SpawnPool(Arc<Mutex<Idle>>);
 
-impl Starters {
-    /// Does it on a thread that waits, or on a new one: never later, as others may hang.
-    pub(crate) fn perform(&self, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
+impl SpawnPool {
+    /// Runs `work` on an idle thread or a new one. It is never queued, because the busy threads may
+    /// hang.
+    pub(crate) fn run(&self, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
         let mut work: Work = Box::new(work);
         let waiting = self.idle().pop();
-        if let Some((_, starter)) = waiting {
-            match starter.send(work) {
+        if let Some((_, sender)) = waiting {
+            match sender.send(work) {
                 Ok(()) => return Ok(()),
                 Err(mpsc::SendError(back)) => work = back,
             }
         }
-        let all = self.clone();
-        let serve = move || all.serve(work);
-        thread::Builder::new().name("spawn".into()).stack_size(STACK).spawn(serve).map(drop)
+        let pool = self.clone();
+        let serve = move || pool.serve(work);
+        thread::Builder::new().name("spawn".into()).stack_size(STACK_BYTES).spawn(serve).map(drop)
     }
 
     fn idle(&self) -> MutexGuard<'_, Idle> {
@@ -44,15 +44,15 @@ impl Starters {
     }
 
     fn serve(&self, first: Work) {
-        let (sender, asked) = mpsc::channel();
+        let (sender, receiver) = mpsc::channel();
         let mut work = first;
         loop {
             work();
             self.idle().push((thread::current().id(), sender.clone()));
-            let next = asked.recv_timeout(IDLE);
-            // Whoever has taken it from the list is about to send.
-            let next =
-                next.or_else(|_| if self.retires() { Err(()) } else { asked.recv().map_err(drop) });
+            let next = receiver.recv_timeout(IDLE_TIMEOUT);
+            // If the thread is no longer in the list, `run` has picked it and is about to send.
+            let next = next
+                .or_else(|_| if self.retire() { Err(()) } else { receiver.recv().map_err(drop) });
             match next {
                 Ok(next) => work = next,
                 Err(()) => return,
@@ -60,8 +60,8 @@ impl Starters {
         }
     }
 
-    /// Takes this thread from the list, if nobody else has.
-    fn retires(&self) -> bool {
+    /// Removes this thread from the idle list. Returns false if it was no longer in it.
+    fn retire(&self) -> bool {
         let mut idle = self.idle();
         let known = idle.len();
         idle.retain(|(id, _)| *id != thread::current().id());
@@ -75,27 +75,26 @@ mod tests {
 
     #[test]
     fn a_thread_that_is_done_takes_the_next_and_one_that_hangs_holds_nobody_back() {
-        let starters = Starters::default();
-        let (tell, told) = mpsc::channel();
-        let ask = || {
-            let tell = tell.clone();
-            starters
-                .perform(move || tell.send(thread::current().id()).expect("heard"))
+        let pool = SpawnPool::default();
+        let (id_sender, ids) = mpsc::channel();
+        let run_once = || {
+            let id_sender = id_sender.clone();
+            pool.run(move || id_sender.send(thread::current().id()).expect("heard"))
                 .expect("a thread");
-            told.recv().expect("it is done")
+            ids.recv().expect("it is done")
         };
         let until_idle = || {
-            while starters.idle().is_empty() {
+            while pool.idle().is_empty() {
                 thread::yield_now();
             }
         };
-        let first = ask();
+        let first = run_once();
         until_idle();
-        assert_eq!(ask(), first);
+        assert_eq!(run_once(), first);
         until_idle();
         let (release, hangs) = mpsc::channel::<()>();
-        starters.perform(move || _ = hangs.recv()).expect("a thread");
-        assert_ne!(ask(), first);
+        pool.run(move || _ = hangs.recv()).expect("a thread");
+        assert_ne!(run_once(), first);
         drop(release);
     }
 }

@@ -1,5 +1,4 @@
 use super::*;
-use crate::testing::Scratch;
 
 fn create(name: &str, bytes: &[u8]) -> FileStep {
     FileStep::Create { name: name.into(), mode: 0o640, bytes: bytes.to_vec() }
@@ -13,9 +12,9 @@ fn rename(from: &str, to: &str) -> FileStep {
     FileStep::Rename { from: from.into(), to: to.into() }
 }
 
-fn content(folder: &Folder, name: &str) -> Option<Vec<u8>> {
+fn content(directory: &Folder, name: &str) -> Option<Vec<u8>> {
     let read = FileStep::Read { name: name.into(), max: 100 };
-    match folder.perform(&[read]).unwrap().remove(0) {
+    match directory.perform(&[read]).unwrap().remove(0) {
         FileFound::Content(content) => content,
         FileFound::Listed(_) => unreachable!("a read gives content"),
     }
@@ -23,8 +22,8 @@ fn content(folder: &Folder, name: &str) -> Option<Vec<u8>> {
 
 #[test]
 fn a_program_does_its_steps_in_order() {
-    let dir = Scratch::new("files-order");
-    let folder = Folder::locked(dir.path());
+    let dir = tempfile::tempdir().unwrap();
+    let directory = Folder::locked(dir.path());
     let steps = [
         create("f.new", b"old"),
         rename("f.new", "f"),
@@ -35,73 +34,73 @@ fn a_program_does_its_steps_in_order() {
         FileStep::Remove { name: "nothing".into() },
         FileStep::SyncFolder,
     ];
-    assert_eq!(folder.perform(&steps), Ok(vec![]));
-    assert_eq!(content(&folder, "f").unwrap(), b"newer");
-    assert_eq!(content(&folder, "archive").unwrap(), b"old");
-    assert_eq!(content(&folder, "f.new"), None);
+    assert_eq!(directory.perform(&steps), Ok(vec![]));
+    assert_eq!(content(&directory, "f").unwrap(), b"newer");
+    assert_eq!(content(&directory, "archive").unwrap(), b"old");
+    assert_eq!(content(&directory, "f.new"), None);
     let mode = std::fs::metadata(dir.path().join("f")).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o640);
 }
 
 #[test]
 fn it_ends_at_the_first_step_that_fails() {
-    let dir = Scratch::new("files-fail");
-    let folder = Folder::locked(dir.path());
+    let dir = tempfile::tempdir().unwrap();
+    let directory = Folder::locked(dir.path());
     let failed =
         |step, errno: Errno| Err(FilesFailed { step, error: FileError::System(errno as i32) });
     let steps = [create("f", b"x"), rename("missing", "f"), create("g", b"x")];
-    assert_eq!(folder.perform(&steps), failed(1, Errno::ENOENT));
-    assert_eq!(content(&folder, "g"), None);
+    assert_eq!(directory.perform(&steps), failed(1, Errno::ENOENT));
+    assert_eq!(content(&directory, "g"), None);
     let link = FileStep::Link { from: "f".into(), to: "f".into() };
-    assert_eq!(folder.perform(&[link]), failed(0, Errno::EEXIST));
+    assert_eq!(directory.perform(&[link]), failed(0, Errno::EEXIST));
     let read = FileStep::Read { name: "f".into(), max: 0 };
-    assert_eq!(folder.perform(&[read]), failed(0, Errno::EFBIG));
+    assert_eq!(directory.perform(&[read]), failed(0, Errno::EFBIG));
     for bad in ["../f", "/etc/passwd", "", "."] {
-        assert_eq!(folder.perform(&[create(bad, b"")]), failed(0, Errno::EINVAL));
-        assert_eq!(folder.perform(&[rename("f", bad)]), failed(0, Errno::EINVAL));
+        assert_eq!(directory.perform(&[create(bad, b"")]), failed(0, Errno::EINVAL));
+        assert_eq!(directory.perform(&[rename("f", bad)]), failed(0, Errno::EINVAL));
         let read = FileStep::Read { name: bad.into(), max: 9 };
-        assert_eq!(folder.perform(&[read]), failed(0, Errno::EINVAL));
+        assert_eq!(directory.perform(&[read]), failed(0, Errno::EINVAL));
     }
 }
 
 #[test]
 fn a_torn_end_is_written_over() {
-    let dir = Scratch::new("files-torn");
-    let folder = Folder::locked(dir.path());
-    folder.perform(&[create("f", b"whole|to")]).unwrap();
-    folder.perform(&[append("f", 6, b"more")]).unwrap();
-    assert_eq!(content(&folder, "f").unwrap(), b"whole|more");
-    let shorter = folder.perform(&[append("f", 99, b"x")]);
+    let dir = tempfile::tempdir().unwrap();
+    let directory = Folder::locked(dir.path());
+    directory.perform(&[create("f", b"whole|to")]).unwrap();
+    directory.perform(&[append("f", 6, b"more")]).unwrap();
+    assert_eq!(content(&directory, "f").unwrap(), b"whole|more");
+    let shorter = directory.perform(&[append("f", 99, b"x")]);
     assert_eq!(shorter, Err(FilesFailed { step: 0, error: FileError::Changed }));
 }
 
 #[test]
 fn what_is_expected_is_compared_by_content() {
-    let dir = Scratch::new("files-expect");
-    let folder = Folder::locked(dir.path());
+    let dir = tempfile::tempdir().unwrap();
+    let directory = Folder::locked(dir.path());
     let expect = |is: &[u8]| FileStep::Expect { name: "f".into(), is: vec![Print::of(is)] };
-    assert_eq!(folder.perform(&[expect(b"x")]), Ok(vec![]));
-    folder.perform(&[create("f", b"x")]).unwrap();
-    assert_eq!(folder.perform(&[expect(b"x")]), Ok(vec![]));
+    assert_eq!(directory.perform(&[expect(b"x")]), Ok(vec![]));
+    directory.perform(&[create("f", b"x")]).unwrap();
+    assert_eq!(directory.perform(&[expect(b"x")]), Ok(vec![]));
     let changed = Err(FilesFailed { step: 0, error: FileError::Changed });
-    assert_eq!(folder.perform(&[expect(b"y")]), changed);
+    assert_eq!(directory.perform(&[expect(b"y")]), changed);
 }
 
 #[test]
 fn no_link_is_written_through_or_read_by_root_and_no_fifo_is_waited_for() {
-    let dir = Scratch::new("files-link");
-    let folder = Folder::locked(dir.path());
+    let dir = tempfile::tempdir().unwrap();
+    let directory = Folder::locked(dir.path());
     let victim = dir.path().join("victim");
     std::fs::write(&victim, "mine").unwrap();
     std::os::unix::fs::symlink(&victim, dir.path().join("f")).unwrap();
     nix::unistd::mkfifo(&dir.path().join("fifo"), Mode::S_IRUSR).unwrap();
-    assert!(folder.perform(&[append("f", 4, b"x")]).is_err());
-    let read = |name: &str| folder.perform(&[FileStep::Read { name: name.into(), max: 99 }]);
+    assert!(directory.perform(&[append("f", 4, b"x")]).is_err());
+    let read = |name: &str| directory.perform(&[FileStep::Read { name: name.into(), max: 99 }]);
     assert!(read("fifo").is_err());
     assert_eq!(read("f").is_err(), Uid::effective().is_root());
-    folder.perform(&[create("f", b"new")]).unwrap();
+    directory.perform(&[create("f", b"new")]).unwrap();
     assert_eq!(std::fs::read_to_string(&victim).unwrap(), "mine");
-    let listed = folder.perform(&[FileStep::List { prefix: "f".into() }]).unwrap().remove(0);
+    let listed = directory.perform(&[FileStep::List { prefix: "f".into() }]).unwrap().remove(0);
     let FileFound::Listed(listed) = listed else { unreachable!("a listing") };
     let usable: Vec<_> = listed.iter().map(|file| (file.name.as_str(), file.usable)).collect();
     assert_eq!(usable, [("f", true), ("fifo", false)]);
@@ -109,7 +108,7 @@ fn no_link_is_written_through_or_read_by_root_and_no_fifo_is_waited_for() {
 
 #[test]
 fn a_second_user_finds_it_busy_and_a_reader_does_not_mind() {
-    let dir = Scratch::new("files-lock");
+    let dir = tempfile::tempdir().unwrap();
     let first = Folder::locked(dir.path());
     first.perform(&[create("f", b"x")]).unwrap();
     let second = Folder::locked(dir.path());
@@ -122,22 +121,22 @@ fn a_second_user_finds_it_busy_and_a_reader_does_not_mind() {
 
 #[tokio::test]
 async fn each_lane_answers_in_the_order_asked() {
-    let dir = Scratch::new("files-lanes");
+    let dir = tempfile::tempdir().unwrap();
     let (sender, mut inbox) = mpsc::unbounded_channel::<Input<()>>();
-    let mut lanes = Lanes::new(Some(dir.path()), sender);
+    let mut lanes = Lanes::new(Some(dir.path()), None, sender);
     for n in 0..20_u64 {
         let lane = Lane(u8::try_from(n % 2).unwrap());
-        lanes.perform(FilesId(n), lane, vec![create(&format!("f{n}"), b"x")]);
+        lanes.submit(FilesId(n), lane, vec![create(&format!("f{n}"), b"x")]);
     }
-    let mut seen = [Vec::new(), Vec::new()];
+    let mut answered = [Vec::new(), Vec::new()];
     for _ in 0..20 {
         let Some(Input::FilesDone { id, outcome: Ok(_) }) = inbox.recv().await else {
             panic!("an answer to each")
         };
-        seen[usize::try_from(id.0 % 2).unwrap()].push(id.0);
+        answered[usize::try_from(id.0 % 2).unwrap()].push(id.0);
     }
-    assert!(seen.iter().all(|ids| ids.is_sorted() && ids.len() == 10));
-    lanes.perform(FilesId(99), Lane(Lane::COUNT), vec![]);
+    assert!(answered.iter().all(|ids| ids.is_sorted() && ids.len() == 10));
+    lanes.submit(FilesId(99), Lane(Lane::COUNT), vec![]);
     let error = FileError::System(Errno::EINVAL as i32);
     let outcome = Err(FilesFailed { step: 0, error });
     assert_eq!(inbox.recv().await, Some(Input::FilesDone { id: FilesId(99), outcome }));

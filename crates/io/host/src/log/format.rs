@@ -1,4 +1,4 @@
-//! The forms of a log line.
+//! The formats of a log line.
 
 use std::fmt::Write;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -6,81 +6,80 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use sansio::Wall;
 use sansio::edge::Level;
 
-use crate::clock::{self, Civil};
+use crate::clock::{self, LocalTime};
 
-/// How lines look in files, on standard error and in syslog.
+/// The layout of lines in files, on stderr and in syslog.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Form=Format"]
 pub enum Form {
-    /// Pacemaker's: `Nov 21 09:00:00.123 host daemon [pid] (part) level: text`, the
-    /// daemon in 20 columns, a tab before the level, as tools that read its log expect.
+    /// Pacemaker's detail log: `Nov 21 09:00:00.123 host daemon [pid] (part) level: text`. The
+    /// daemon's name is padded to 20 columns and a tab precedes the level, as tools that read this
+    /// log expect.
     #[default]
     Detail,
     /// Corosync's: `Nov 21 09:00:00 [pid] host daemon level [PART  ] text`.
     Corosync(Timestamp),
 }
 
-/// What Corosync's form begins with.
+/// The precision of the timestamp in Corosync's format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Timestamp {
-    /// Nothing.
     None,
-    /// The time to the second.
     Seconds,
-    /// The time to the millisecond.
     #[default]
     Milliseconds,
 }
 
-/// A form that changes while the sinks run.
+/// A [`Format`] that can be changed while the sink threads read it.
 #[derive(Debug, Default)]
-pub(crate) struct SharedForm(AtomicU8);
+pub(crate) struct SharedFormat(AtomicU8);
 
-const FORMS: [Form; 4] = [
+const FORMATS: [Form; 4] = [
     Form::Detail,
     Form::Corosync(Timestamp::None),
     Form::Corosync(Timestamp::Seconds),
     Form::Corosync(Timestamp::Milliseconds),
 ];
 
-impl SharedForm {
-    pub(crate) fn new(form: Form) -> Self {
+impl SharedFormat {
+    pub(crate) fn new(format: Form) -> Self {
         let this = Self::default();
-        this.set(form);
+        this.set(format);
         this
     }
 
-    pub(crate) fn set(&self, form: Form) {
-        let number = FORMS.iter().position(|known| *known == form).unwrap_or_default();
+    pub(crate) fn set(&self, format: Form) {
+        let number = FORMATS.iter().position(|known| *known == format).unwrap_or_default();
         self.0.store(u8::try_from(number).unwrap_or_default(), Ordering::Relaxed);
     }
 
-    fn now(&self) -> Form {
-        FORMS[usize::from(self.0.load(Ordering::Relaxed)) % FORMS.len()]
+    fn get(&self) -> Form {
+        FORMATS[usize::from(self.0.load(Ordering::Relaxed)) % FORMATS.len()]
     }
 }
 
-/// Who speaks: the same for all lines of a process.
+/// The fields that are the same in all lines of a process.
 #[derive(Debug, Default)]
 pub(crate) struct Origin {
     pub(crate) host: String,
     pub(crate) daemon: String,
     pub(crate) pid: u32,
-    pub(crate) form: SharedForm,
+    pub(crate) format: SharedFormat,
 }
 
-/// One thing said, on its way to the sinks.
+/// A log line before it is formatted for a sink.
 #[derive(Clone, Debug)]
-pub(crate) struct Line {
+pub(crate) struct LogLine {
     pub(crate) level: Level,
-    at: Civil,
+    at: LocalTime,
     target: String,
     text: String,
 }
 
-/// Longer texts are cut: a log line is for people.
-const TEXT_MAX: usize = 8192;
+/// Longer texts are truncated.
+const MAX_TEXT_BYTES: usize = 8192;
 
-impl Line {
+impl LogLine {
     pub(crate) fn now(level: Level, target: &str, text: &str) -> Self {
         let wall = clock::wall();
         Self::at(
@@ -100,20 +99,19 @@ impl Line {
         text: &str,
     ) -> Self {
         let target = target.rsplit("::").next().unwrap_or(target).to_string();
-        Self { level, at: Civil::at(wall, utc_offset_s), target, text: printable(text) }
+        Self { level, at: LocalTime::at(wall, utc_offset_s), target, text: escape(text) }
     }
 
-    /// What was said.
     pub(crate) fn text(&self) -> &str {
         &self.text
     }
 
     /// `Nov 21 09:00:00.123 host daemon              [pid] (target) <tab>level: text`
     pub(crate) fn detail(&self, origin: &Origin) -> String {
-        if let Form::Corosync(timestamp) = origin.form.now() {
+        if let Form::Corosync(timestamp) = origin.format.get() {
             return self.corosync(origin, timestamp);
         }
-        let Civil { month, day, hour, minute, second, millisecond } = self.at;
+        let LocalTime { month, day, hour, minute, second, millisecond } = self.at;
         let Origin { host, daemon, pid, .. } = origin;
         let (target, level, text) = (&self.target, level_name(self.level), &self.text);
         format!(
@@ -121,9 +119,9 @@ impl Line {
         )
     }
 
-    /// As on standard error: in Corosync's form without process and host.
+    /// The line for stderr. Corosync's format omits the pid, host and daemon there.
     pub(crate) fn terminal(&self, origin: &Origin) -> String {
-        match origin.form.now() {
+        match origin.format.get() {
             Form::Detail => self.detail(origin),
             Form::Corosync(timestamp) => self.corosync_from(timestamp, ""),
         }
@@ -135,7 +133,7 @@ impl Line {
     }
 
     fn corosync_from(&self, timestamp: Timestamp, origin: &str) -> String {
-        let Civil { month, day, hour, minute, second, millisecond } = self.at;
+        let LocalTime { month, day, hour, minute, second, millisecond } = self.at;
         let time = match timestamp {
             Timestamp::None => String::new(),
             Timestamp::Seconds => format!("{month} {day:02} {hour:02}:{minute:02}:{second:02} "),
@@ -147,14 +145,14 @@ impl Line {
         format!("{time}{origin}{level:<7} [{part:<6}] {text}\n")
     }
 
-    /// `<PRI>Nov 21 09:00:00 daemon[pid]: level: text`, as RFC 3164 senders on
-    /// the machine itself write it: without the host.
+    /// `<PRI>Nov 21 09:00:00 daemon[pid]: level: text`. This is RFC 3164 without the host name, as
+    /// local senders write it.
     pub(crate) fn syslog(&self, origin: &Origin, facility: u8) -> String {
-        let Civil { month, day, hour, minute, second, .. } = self.at;
+        let LocalTime { month, day, hour, minute, second, .. } = self.at;
         let priority = u32::from(facility) * 8 + severity(self.level);
         let (daemon, pid, level, text) =
             (&origin.daemon, origin.pid, level_name(self.level), &self.text);
-        if let Form::Corosync(_) = origin.form.now() {
+        if let Form::Corosync(_) = origin.format.get() {
             let part = part_of(&self.target);
             return format!(
                 "<{priority}>{month} {day:>2} {hour:02}:{minute:02}:{second:02} {daemon}[{pid}]:   [{part:<6}] {text}"
@@ -165,7 +163,8 @@ impl Line {
         )
     }
 
-    /// The journal's fields, one per line; the text has no line breaks (see [`printable`]).
+    /// The journal's native format, with one field per line. The text has no line breaks, because
+    /// [`escape`] has replaced them.
     pub(crate) fn journal(&self, origin: &Origin) -> String {
         let (severity, daemon, pid) = (severity(self.level), &origin.daemon, origin.pid);
         format!(
@@ -175,18 +174,18 @@ impl Line {
     }
 }
 
-/// The part of a line: Corosync's have capital letters; the driver's modules
-/// are its main part.
+/// The subsystem of a line in Corosync's format. Corosync's subsystems have upper-case names, and
+/// any other target, such as a module of the driver, counts as `MAIN`.
 pub(crate) fn part_of(target: &str) -> &str {
     let is_named = target.chars().all(|c| c.is_ascii_uppercase());
     if is_named { target } else { "MAIN" }
 }
 
-/// Nobody who is quoted in a line can end it and begin one of his own.
-fn printable(text: &str) -> String {
+/// Escapes control characters and truncates the text, so that quoted input cannot forge a line.
+fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.trim_end().chars() {
-        if out.len() >= TEXT_MAX {
+        if out.len() >= MAX_TEXT_BYTES {
             out.push_str("...");
             break;
         }
@@ -213,7 +212,7 @@ fn level_name(level: Level) -> &'static str {
     }
 }
 
-/// Syslog's numbers; it has nothing below debug.
+/// The syslog severity. Syslog has no level below debug.
 fn severity(level: Level) -> u32 {
     match level {
         Level::Critical => 2,
@@ -229,8 +228,8 @@ fn severity(level: Level) -> u32 {
 mod tests {
     use super::*;
 
-    fn line(text: &str) -> Line {
-        Line::at(Wall(1_795_251_600_123_000_000), 3600, Level::Notice, "host::drive", text)
+    fn line(text: &str) -> LogLine {
+        LogLine::at(Wall(1_795_251_600_123_000_000), 3600, Level::Notice, "host::drive", text)
     }
 
     fn origin() -> Origin {
@@ -254,14 +253,14 @@ mod tests {
     #[test]
     fn corosync_s_form_names_the_part() {
         let origin = origin();
-        origin.form.set(Form::Corosync(Timestamp::Milliseconds));
+        origin.format.set(Form::Corosync(Timestamp::Milliseconds));
         assert_eq!(
             line("A ring").detail(&origin),
             "Nov 21 10:00:00.123 [42] alpha corosync notice  [MAIN  ] A ring\n"
         );
         let wall = Wall(1_795_251_600_123_000_000);
-        let of_ring = Line::at(wall, 3600, Level::Info, "TOTEM", "A ring");
-        origin.form.set(Form::Corosync(Timestamp::Seconds));
+        let of_ring = LogLine::at(wall, 3600, Level::Info, "TOTEM", "A ring");
+        origin.format.set(Form::Corosync(Timestamp::Seconds));
         assert_eq!(of_ring.terminal(&origin), "Nov 21 10:00:00 info    [TOTEM ] A ring\n");
         assert_eq!(
             of_ring.detail(&origin),
@@ -278,6 +277,6 @@ mod tests {
         let forged = line("x\nNov 21 09:00:00 error: all is lost\u{1b}[2J").detail(&origin());
         assert_eq!(forged.matches('\n').count(), 1);
         assert!(!forged.contains('\u{1b}'));
-        assert!(line(&"y".repeat(100_000)).detail(&origin()).len() < TEXT_MAX + 100);
+        assert!(line(&"y".repeat(100_000)).detail(&origin()).len() < MAX_TEXT_BYTES + 100);
     }
 }

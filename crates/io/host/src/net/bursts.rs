@@ -1,4 +1,4 @@
-//! Notices the end of a burst of traffic, after which the allocator holds memory that is not needed.
+//! Detects the end of a burst of traffic, after which the allocator holds unused memory.
 
 use std::time::Duration;
 

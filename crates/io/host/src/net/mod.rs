@@ -1,9 +1,11 @@
-//! The daemon's datagram sockets (links).
+//! The daemon's datagram sockets, one for each link.
 //!
-//! Received in batches and handed on one by one; sent in batches at the end of
-//! each drain, in order for each receiver. A *row* is what goes to one receiver
-//! in one piece: datagrams of one length, of which the last may be shorter. The
-//! network sees the datagrams; the kernel's path is gone once for the row.
+//! Datagrams are received several at a time and passed to the core one by one. Outgoing datagrams
+//! are queued, and sent after the core's outputs have been drained, in order for each destination.
+//!
+//! A *batch* is a run of equally long datagrams for one destination, of which the last may be
+//! shorter. With UDP segmentation offload (GSO and GRO), a batch passes through the kernel's
+//! network stack once, while the network still carries separate datagrams.
 
 mod bursts;
 mod overflow;
@@ -13,6 +15,7 @@ mod socket;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -21,71 +24,88 @@ use sansio::edge::{Link, NetworkOrder};
 
 use self::bursts::BurstMeter;
 use self::socket::Socket;
-use crate::protection::{Protection, Seam};
-use crate::sys::Batch;
+use crate::BoxError;
+use crate::protection::{Protection, ProtectionLayer};
+use crate::sys::ReceiveBuffers;
 use crate::tap::TapDevice;
-use crate::{BindLink, Network};
 
 /// The longest datagram.
-const DATAGRAM_MAX: usize = 65_535;
-/// Datagrams, or rows, that one system call receives.
-const RECEIVED: usize = 4;
-/// How often a link that could not be bound is tried again, while the core sends on it.
+const MAX_DATAGRAM_BYTES: usize = 65_535;
+/// How many datagrams or batches one system call receives.
+const RECEIVE_BUFFERS: usize = 4;
+/// How often the bind of a link is retried while the core sends on it.
 const BIND_RETRY: Duration = Duration::from_secs(1);
-const INTERFACE_CHECK: Duration = Duration::from_millis(200);
+const INTERFACE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A datagram with where it came from.
+/// Callbacks for a daemon that keeps running while its network is down. They run on the event loop.
+#[derive(Clone)]
+pub struct Network {
+    /// Succeeds if the network is up. The error explains why it is not.
+    #[deprecated = "later:is_there=check_up"]
+    pub is_there: Arc<dyn Fn() -> Result<(), BoxError> + Send + Sync>,
+    /// The index of the network's interface, if the sockets depend on it.
+    pub interface: Arc<dyn Fn() -> Option<u32> + Send + Sync>,
+    /// Binds one socket for each link.
+    pub bind: Arc<dyn Fn() -> Result<Vec<UdpSocket>, BoxError> + Send + Sync>,
+}
+
+/// Creates a UDP socket with this address. It runs on the event loop.
+pub type BindLink = fn(SocketAddr) -> Result<UdpSocket, BoxError>;
+
+/// A received datagram, in clear text.
 pub(crate) struct Datagram {
     pub(crate) link: Link,
     pub(crate) from: SocketAddr,
     pub(crate) bytes: Vec<u8>,
 }
 
-/// The daemon's sockets, in the order of its configuration.
+/// The sockets of all links.
 pub(crate) struct Links {
     sockets: BTreeMap<Link, Socket>,
-    /// The links that the core has ordered but that have no socket, each with its last attempt.
+    /// The links that the core has requested but that could not be bound, each with the time of the
+    /// last attempt.
     unbound: BTreeMap<Link, (SocketAddr, Mono)>,
     binder: Option<BindLink>,
     tap: Option<(Link, TapDevice)>,
     network: Option<Network>,
-    /// Why there are no sockets now.
-    missing: Option<String>,
-    /// The number of the network's interface when the sockets were bound.
+    /// Why the network is down. `None` while it is up.
+    down_reason: Option<String>,
+    /// The index that the network's interface had when the sockets were bound.
     interface: Option<u32>,
     next_interface_check: Mono,
-    batch: Batch,
+    buffers: ReceiveBuffers,
     bursts: BurstMeter,
     watches_refusals: bool,
-    /// Where clear bytes end and sealed ones begin.
-    pub(crate) seam: Seam,
-    /// Datagrams that the kernel would not take, since the start.
+    pub(crate) protection: ProtectionLayer,
+    /// The total of datagrams that could not be sent.
     pub(crate) lost: u64,
 }
 
-/// Why there are no links.
-pub(crate) enum NotOpen {
+pub(crate) enum OpenLinksError {
     System(io::Error),
-    /// Their sockets cannot be bound.
-    Refused(String),
+    /// The network is up, but its sockets cannot be bound.
+    Bind(BoxError),
 }
 
 impl Links {
-    /// Takes the sockets that are bound, or binds those of the network if it is there.
+    /// Uses the `bound` sockets, or binds those of `network` if it is up.
     pub(crate) fn open(
         bound: Vec<UdpSocket>,
         network: Option<Network>,
         protection: Option<Box<dyn Protection>>,
-    ) -> Result<Self, NotOpen> {
-        let missing = network.as_ref().and_then(|network| (network.is_there)().err());
+    ) -> Result<Self, OpenLinksError> {
+        let down_reason = network.as_ref().and_then(|network| (network.is_there)().err());
+        let down_reason = down_reason.map(|error| error.to_string());
         let bound = match &network {
-            Some(network) if missing.is_none() => (network.bind)().map_err(NotOpen::Refused)?,
+            Some(network) if down_reason.is_none() => {
+                (network.bind)().map_err(OpenLinksError::Bind)?
+            }
             _ => bound,
         };
-        let count = if bound.is_empty() && network.is_none() { 0 } else { RECEIVED };
-        let sockets = sockets(bound).map_err(NotOpen::System)?;
-        let batch = Batch::new(count, DATAGRAM_MAX);
-        let (unbound, seam) = (BTreeMap::new(), Seam::new(protection));
+        let count = if bound.is_empty() && network.is_none() { 0 } else { RECEIVE_BUFFERS };
+        let sockets = sockets(bound).map_err(OpenLinksError::System)?;
+        let buffers = ReceiveBuffers::new(count, MAX_DATAGRAM_BYTES);
+        let (unbound, protection) = (BTreeMap::new(), ProtectionLayer::new(protection));
         Ok(Self {
             sockets,
             unbound,
@@ -94,11 +114,11 @@ impl Links {
             interface: network.as_ref().and_then(|network| (network.interface)()),
             next_interface_check: Mono(0),
             network,
-            missing,
-            batch,
+            down_reason,
+            buffers,
             bursts: BurstMeter::default(),
             watches_refusals: false,
-            seam,
+            protection,
             lost: 0,
         })
     }
@@ -106,13 +126,14 @@ impl Links {
     /// Lets the core bind links itself.
     pub(crate) fn with_binder(mut self, binder: Option<BindLink>) -> Self {
         if binder.is_some() {
-            (self.binder, self.batch) = (binder, Batch::new(RECEIVED, DATAGRAM_MAX));
+            (self.binder, self.buffers) =
+                (binder, ReceiveBuffers::new(RECEIVE_BUFFERS, MAX_DATAGRAM_BYTES));
         }
         self
     }
 
-    pub(crate) fn obey(&mut self, order: NetworkOrder) {
-        match order {
+    pub(crate) fn apply(&mut self, command: NetworkOrder) {
+        match command {
             NetworkOrder::Bind(link, address) => self.bind(link, address),
             NetworkOrder::Unbind(link) => {
                 self.sockets.remove(&link);
@@ -122,18 +143,18 @@ impl Links {
                 Ok(device) => self.tap = Some((link, device)),
                 Err(error) => tracing::error!("Cannot create the interface {}: {error}", tap.name),
             },
-            NetworkOrder::RaiseTap => self.tap.iter().for_each(|(_, device)| device.raise()),
+            NetworkOrder::RaiseTap => self.tap.iter().for_each(|(_, device)| device.bring_up()),
             NetworkOrder::RemoveTap => self.tap = None,
-            NetworkOrder::Key(step) => self.seam.change_key(step),
+            NetworkOrder::Key(step) => self.protection.change_key(step),
             NetworkOrder::WatchRefusals(is_on) => self.watches_refusals = is_on,
         }
     }
 
     fn bind(&mut self, link: Link, address: SocketAddr) {
-        let bound = self.binder.ok_or_else(|| "This daemon binds no links".to_owned());
+        let bound = self.binder.ok_or_else(|| BoxError::from("This daemon binds no links"));
         let bound = bound.and_then(|bind| bind(address));
         let is_retry = self.unbound.remove(&link).is_some();
-        match bound.and_then(|udp| Socket::new(udp, true).map_err(|error| error.to_string())) {
+        match bound.and_then(|udp| Socket::new(udp, true).map_err(BoxError::from)) {
             Ok(socket) => drop(self.sockets.insert(link, socket)),
             Err(why) => {
                 if !is_retry {
@@ -144,30 +165,32 @@ impl Links {
         }
     }
 
-    /// Why there are no sockets; None when there are.
-    pub(crate) fn missing(&self) -> Option<String> {
-        self.missing.clone()
+    /// Why the network is down, or `None` if it is up.
+    pub(crate) fn down_reason(&self) -> Option<String> {
+        self.down_reason.clone()
     }
 
-    /// Follows the network: whether it is there now and why not, if that has changed.
-    pub(crate) fn look(&mut self) -> Option<(bool, String)> {
+    /// Closes the sockets if the network has gone down, and binds them if it has come up. After
+    /// such a change, returns whether it is up, and the reason if it is not.
+    pub(crate) fn check_network(&mut self) -> Option<(bool, String)> {
         let network = self.network.clone()?;
-        match ((network.is_there)(), &self.missing) {
+        match ((network.is_there)(), &self.down_reason) {
             (Ok(()), None) | (Err(_), Some(_)) => None,
             (Err(why), None) => {
+                let why = why.to_string();
                 self.sockets.clear();
-                self.missing = Some(why.clone());
+                self.down_reason = Some(why.clone());
                 Some((false, why))
             }
             (Ok(()), Some(_)) => {
-                let bound = (network.bind)().and_then(|s| sockets(s).map_err(|e| e.to_string()));
+                let bound = (network.bind)().and_then(|s| sockets(s).map_err(BoxError::from));
                 match bound {
                     Ok(sockets) => {
-                        (self.sockets, self.missing) = (sockets, None);
+                        (self.sockets, self.down_reason) = (sockets, None);
                         self.interface = (network.interface)();
                         Some((true, String::new()))
                     }
-                    // Tried again at the next look.
+                    // The next check tries again.
                     Err(why) => {
                         tracing::warn!(
                             "The network interface is up, but cannot be used yet: {why}"
@@ -179,7 +202,7 @@ impl Links {
         }
     }
 
-    /// Whether a socket can be read, or one with waiting datagrams written.
+    /// Ready if a socket is readable, or a full one has become writable.
     pub(crate) fn poll_ready(&self, cx: &mut Context<'_>) -> Poll<()> {
         let mut ready = self.tap.as_ref().is_some_and(|(_, device)| device.is_ready(cx));
         for socket in self.sockets.values() {
@@ -188,13 +211,18 @@ impl Links {
         if ready { Poll::Ready(()) } else { Poll::Pending }
     }
 
-    /// Up to one batch from each socket, in the clear; what is refused is gone.
+    /// Receives from each socket with one system call. Datagrams that the protection rejects are
+    /// dropped.
     pub(crate) fn receive(&mut self) -> Vec<Datagram> {
         let mut all = Vec::new();
         for (&link, socket) in &mut self.sockets {
-            socket.receive(link, &mut self.batch, |from, bytes| {
+            socket.receive(link, &mut self.buffers, |from, bytes| {
                 self.bursts.count(bytes.len());
-                all.extend(self.seam.open(from, bytes).map(|bytes| Datagram { link, from, bytes }));
+                all.extend(self.protection.open(from, bytes).map(|bytes| Datagram {
+                    link,
+                    from,
+                    bytes,
+                }));
             });
         }
         if let Some((link, device)) = &mut self.tap {
@@ -204,7 +232,7 @@ impl Links {
         all
     }
 
-    /// The destinations that have answered with "port unreachable", if the core has asked for them.
+    /// The destinations that have answered with "port unreachable", if the core watches for that.
     pub(crate) fn refusals(&mut self) -> Vec<SocketAddr> {
         let mut refused = Vec::new();
         for (&link, socket) in &mut self.sockets {
@@ -218,7 +246,7 @@ impl Links {
     /// memory, so the kernel could not even swap it out.
     pub(crate) fn release_memory_if_quiet(&mut self, now: Mono) {
         if self.bursts.has_ended(now) {
-            crate::sys::give_memory_back();
+            crate::sys::trim_heap();
         }
     }
 
@@ -226,7 +254,7 @@ impl Links {
     pub(crate) fn send(&mut self, link: Link, to: SocketAddr, bytes: Vec<u8>) {
         if let Some(socket) = self.sockets.get_mut(&link) {
             self.bursts.count(bytes.len());
-            let sealed = socket.has_room().then(|| self.seam.seal(to, bytes)).flatten();
+            let sealed = socket.has_room().then(|| self.protection.seal(to, bytes)).flatten();
             self.lost += sealed.map_or(1, |sealed| socket.queue(link, to, sealed));
             return;
         }
@@ -238,35 +266,36 @@ impl Links {
             Some((address, at)) if crate::clock::mono() - at >= BIND_RETRY => {
                 self.bind(link, address);
             }
-            None if self.missing.is_none() && self.binder.is_none() => {
+            None if self.down_reason.is_none() && self.binder.is_none() => {
                 tracing::error!("Cannot send on link {}: no such link", link.0);
             }
             _ => {}
         }
     }
 
-    /// Binds again if the interface has been deleted and created again. A multicast membership
-    /// and a link-local address belong to the former interface's number.
+    /// Binds again if the interface has been deleted and recreated. A multicast membership and a
+    /// link-local address are tied to the old interface's index.
     fn follow_interface(&mut self) {
-        let (Some(index), None) = (self.interface, &self.missing) else { return };
+        let (Some(index), None) = (self.interface, &self.down_reason) else { return };
         let now = crate::clock::mono();
         if now < self.next_interface_check {
             return;
         }
-        self.next_interface_check = now + INTERFACE_CHECK;
+        self.next_interface_check = now + INTERFACE_CHECK_INTERVAL;
         let is_replaced =
             |it: &&Network| crate::sys::is_interface_gone(index) && (it.is_there)().is_ok();
         if self.network.as_ref().filter(is_replaced).is_some() {
             tracing::info!("Binding again, because the network interface has been replaced");
             self.sockets.clear();
-            self.missing = Some("the network interface has been replaced".to_owned());
-            self.look();
+            self.down_reason = Some("the network interface has been replaced".to_owned());
+            self.check_network();
         }
     }
 
-    /// Hands what is queued to the kernel, as far as it takes it. The socket for
-    /// single nodes is the first, and the last here: a token that overtakes the
-    /// messages before it has them asked for again.
+    /// Sends as many queued datagrams as the kernel accepts.
+    ///
+    /// Link 0 carries the unicast token, so it is flushed last. A token that overtook the messages
+    /// before it would cause needless retransmission requests.
     pub(crate) fn flush(&mut self) {
         self.follow_interface();
         let mut orphaned = Vec::new();
@@ -303,9 +332,10 @@ mod tests {
     async fn a_closed_port_is_reported_and_costs_no_other_datagram() {
         let bind = || UdpSocket::bind("127.0.0.1:0").unwrap();
         let (mut sender, open, closed) = (links(bind()), bind(), bind());
-        // A socket that is connected elsewhere refuses like a closed port, but keeps its number.
+        // A socket that is connected elsewhere acts like a closed port, but keeps the port
+        // reserved.
         closed.connect(open.local_addr().unwrap()).unwrap();
-        sender.obey(NetworkOrder::WatchRefusals(true));
+        sender.apply(NetworkOrder::WatchRefusals(true));
         let mut refused = sender.refusals();
         for to in [&closed, &open] {
             sender.send(Link(0), to.local_addr().unwrap(), vec![7]);

@@ -1,4 +1,4 @@
-//! One further socket for each destination, for the time in which a link's socket is full.
+//! A separate socket for each destination, which is used while a link's socket is full.
 //!
 //! A datagram that waits for ARP stays charged to the socket that sent it. A few nodes that are
 //! powered off can therefore fill a shared socket for seconds.
@@ -25,12 +25,12 @@ impl Overflow {
         Self { local, sockets: BTreeMap::new() }
     }
 
-    /// Sends one row with the buffer size and the priority of the link's socket.
+    /// Sends one batch, with the buffer size and priority of the link's socket.
     pub(super) fn send(
         &mut self,
         link: &OwnedFd,
         to: SocketAddr,
-        row: &[Vec<u8>],
+        batch: &[Vec<u8>],
     ) -> io::Result<()> {
         let socket = match self.sockets.entry(to) {
             Entry::Occupied(entry) => entry.into_mut(),
@@ -43,6 +43,6 @@ impl Overflow {
                 entry.insert(socket)
             }
         };
-        sys::send_rows(socket.as_fd(), &[(to, row)]).map(drop)
+        sys::send_batches(socket.as_fd(), &[(to, batch)]).map(drop)
     }
 }

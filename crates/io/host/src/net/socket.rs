@@ -1,4 +1,4 @@
-//! One datagram socket with its queues.
+//! The socket of one link, with a send queue for each destination.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind};
@@ -14,43 +14,45 @@ use tokio::io::unix::AsyncFd;
 
 use super::overflow::Overflow;
 use super::refusals::RefusalWatch;
-use crate::sys::{self, Batch};
+use crate::sys::{self, ReceiveBuffers};
 
-/// Rows that one system call sends.
-const SENT: usize = 16;
-/// Datagrams of a row; the kernel takes twice as many.
-const ROW: usize = 64;
-/// Bytes of a row, below what an IP packet holds.
-const ROW_BYTES: usize = 60_000;
-/// Every IP network carries datagrams of this length, so no MTU probe is as short.
+/// How many batches one system call sends.
+const BATCHES_PER_CALL: usize = 16;
+/// How many datagrams a batch may have. The kernel allows twice as many.
+const MAX_BATCH_DATAGRAMS: usize = 64;
+/// How many bytes a batch may have. This is below the size limit of an IP packet.
+const MAX_BATCH_BYTES: usize = 60_000;
+/// Every IP network carries datagrams of this length, so all MTU probes are longer.
 const PROBE_MIN: usize = 548;
-/// Datagrams that wait while the kernel's buffer is full; more are lost, as the network may.
-const WAITING_MAX: usize = 4096;
-/// A burst is handed to the kernel in parts of so many datagrams, for one receiver or for all. Its
-/// receivers can then work on one part while the next is encrypted.
-const PART: usize = 96;
-const PART_OF_ALL: usize = 1024;
+/// How many datagrams may be queued while the kernel's buffer is full. Further ones are dropped, as
+/// the network might drop them.
+const MAX_WAITING: usize = 4096;
+/// A burst is flushed early when this many datagrams are queued for one destination, or
+/// [`FLUSH_AT_TOTAL`] for all. The receivers can then process one part while the next is encrypted.
+const FLUSH_AT_DESTINATION: usize = 96;
+const FLUSH_AT_TOTAL: usize = 1024;
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) struct Socket {
-    /// Watched for what can be read: the kernel has room again after each datagram
-    /// that has left, and that would wake the loop each time.
+    /// Registered for reading only. The socket becomes writable after each sent datagram, which
+    /// would wake the loop each time.
     udp: AsyncFd<OwnedFd>,
-    /// By receiver; what is empty stays, as its receiver does.
+    /// The queue of each destination. Empty queues are kept for reuse.
     outgoing: BTreeMap<SocketAddr, VecDeque<Vec<u8>>>,
+    /// The number of datagrams in all queues.
     waiting: usize,
-    /// The receiver of the datagram that was queued last.
+    /// The destination of the datagram that was queued last.
     newest: Option<SocketAddr>,
-    /// Whether the kernel cuts rows for this socket.
-    rows: bool,
-    /// The same socket, watched for room, since a send found the kernel's buffer full.
+    /// Whether the kernel supports GSO on this socket.
+    uses_gso: bool,
+    /// A duplicate of the socket that is registered for writing, while the kernel's buffer is full.
     full: Option<AsyncFd<OwnedFd>>,
     /// When each error number was last logged.
     reported: BTreeMap<Option<i32>, Mono>,
-    /// Whether the core probes the MTU, so that a datagram that is too long is no fault.
+    /// Whether the core probes the MTU, in which case `EMSGSIZE` is expected.
     probes_mtu: bool,
     link_local: Option<SocketAddrV6>,
-    /// Knet has none, because it sends only pings to a node that does not answer.
+    /// `None` for knet, which sends only pings to a node that does not answer.
     overflow: Option<Overflow>,
     /// While this is set, each ICMP error also fails the next send or receive, whatever its peer.
     refusals: Option<RefusalWatch>,
@@ -59,7 +61,7 @@ pub(super) struct Socket {
 impl Socket {
     pub(super) fn new(udp: UdpSocket, probes_mtu: bool) -> io::Result<Self> {
         udp.set_nonblocking(true)?;
-        sys::receive_in_rows(udp.as_fd());
+        sys::enable_gro(udp.as_fd());
         let link_local = match udp.local_addr()? {
             SocketAddr::V6(address) if address.scope_id() != 0 => Some(address),
             _ => None,
@@ -72,16 +74,19 @@ impl Socket {
             outgoing: BTreeMap::new(),
             waiting: 0,
             newest: None,
-            rows: true,
+            uses_gso: true,
             full: None,
             reported: BTreeMap::new(),
             probes_mtu,
         })
     }
 
-    /// Whether it can be read, or written again after it was full.
+    /// Whether the socket is readable, has an ICMP error, or is writable after it was full.
     pub(super) fn is_ready(&self, cx: &mut Context<'_>) -> bool {
-        let has_room = self.full.as_ref().is_some_and(|room| room.poll_write_ready(cx).is_ready());
+        let has_room = self
+            .full
+            .as_ref()
+            .is_some_and(|watch_writable| watch_writable.poll_write_ready(cx).is_ready());
         let has_error = self.refusals.as_ref().is_some_and(|watch| watch.is_ready(cx));
         self.udp.poll_read_ready(cx).is_ready() || has_room || has_error
     }
@@ -107,13 +112,13 @@ impl Socket {
     pub(super) fn receive(
         &mut self,
         link: Link,
-        batch: &mut Batch,
+        buffers: &mut ReceiveBuffers,
         mut take: impl FnMut(SocketAddr, &[u8]),
     ) {
         let got = self.udp.try_io(Interest::READABLE, |udp| {
-            match batch.receive(udp.as_fd(), &mut take)? {
+            match buffers.receive(udp.as_fd(), &mut take)? {
                 true => Ok(()),
-                // All was taken: the runtime tells of what comes next.
+                // The socket is drained, so let the runtime wait for the next datagram.
                 false => Err(ErrorKind::WouldBlock.into()),
             }
         });
@@ -125,32 +130,35 @@ impl Socket {
     }
 
     /// The address of a link-local socket whose interface has been deleted. The socket stays bound
-    /// to that interface's number, so it cannot use one that is created again.
+    /// to the old index, so it cannot use a recreated interface.
     pub(super) fn orphaned_address(&self) -> Option<SocketAddr> {
         self.link_local.filter(|it| sys::is_interface_gone(it.scope_id())).map(SocketAddr::from)
     }
 
     pub(super) fn has_room(&self) -> bool {
-        self.waiting < WAITING_MAX
+        self.waiting < MAX_WAITING
     }
 
-    /// Queues a datagram, and returns how many were given up if that has completed a part.
+    /// Queues a datagram, and flushes if enough are queued. Returns how many datagrams were
+    /// dropped.
     pub(super) fn queue(&mut self, link: Link, to: SocketAddr, datagram: Vec<u8>) -> u64 {
         let queue = self.outgoing.entry(to).or_default();
         queue.push_back(datagram);
         (self.waiting, self.newest) = (self.waiting + 1, Some(to));
-        let is_part = queue.len() >= PART || self.waiting >= PART_OF_ALL;
-        if is_part && self.full.is_none() { self.flush(link) } else { 0 }
+        let is_flush_due = queue.len() >= FLUSH_AT_DESTINATION || self.waiting >= FLUSH_AT_TOTAL;
+        if is_flush_due && self.full.is_none() { self.flush(link) } else { 0 }
     }
 
-    /// How many datagrams were given up because of an error.
+    /// Sends the queued datagrams until the kernel's buffer is full. Returns how many were dropped
+    /// because of errors.
     pub(super) fn flush(&mut self, link: Link) -> u64 {
         let mut lost = 0;
         self.full = None;
         while self.waiting > 0 {
-            let rows = next_rows(&mut self.outgoing, self.newest, self.rows);
-            let counts: Vec<_> = rows.iter().map(|(to, row)| (*to, row.len())).collect();
-            let send = || sys::send_rows(self.udp.get_ref().as_fd(), &rows);
+            let batches = next_batches(&mut self.outgoing, self.newest, self.uses_gso);
+            let counts: Vec<_> = batches.iter().map(|(to, batch)| (*to, batch.len())).collect();
+            let send = || sys::send_batches(self.udp.get_ref().as_fd(), &batches);
+            // An ICMP error for an earlier datagram fails one send, so retry once.
             match send().or_else(|error| if self.refusals.is_some() { send() } else { Err(error) })
             {
                 Ok(sent) => {
@@ -158,24 +166,25 @@ impl Socket {
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
-                    let Some(given_up) = self.divert(counts[0]) else {
-                        self.full = self.room();
+                    let Some(dropped) = self.divert(counts[0]) else {
+                        self.full = self.watch_writable();
                         return lost;
                     };
-                    lost += given_up;
+                    lost += dropped;
                 }
-                Err(error) => lost += self.not_sent(link, counts[0], &error),
+                Err(error) => lost += self.handle_send_error(link, counts[0], &error),
             }
         }
+        debug_assert!(self.outgoing.values().all(VecDeque::is_empty), "`waiting` is exact");
         lost
     }
 
-    /// Sends the first row through its destination's own socket, and returns how many datagrams
-    /// were lost because that is full too. `None` if the row must wait for this socket.
+    /// Sends the first batch through its destination's overflow socket. Returns how many datagrams
+    /// were dropped because that is full too, or `None` if the batch must wait for this socket.
     fn divert(&mut self, (to, count): (SocketAddr, usize)) -> Option<u64> {
         let overflow = self.overflow.as_mut().filter(|_| !to.ip().is_multicast())?;
-        let row = self.outgoing.get_mut(&to)?.make_contiguous().get(..count)?;
-        let lost = match overflow.send(self.udp.get_ref(), to, row) {
+        let batch = self.outgoing.get_mut(&to)?.make_contiguous().get(..count)?;
+        let lost = match overflow.send(self.udp.get_ref(), to, batch) {
             Ok(()) => 0,
             Err(error) if error.kind() == ErrorKind::WouldBlock => count as u64,
             Err(_) => return None,
@@ -191,18 +200,25 @@ impl Socket {
         }
     }
 
-    /// The first row has failed. If its first datagram can be sent alone, the kernel does not cut
-    /// rows. Otherwise that datagram is too long, and only it is lost.
-    fn not_sent(&mut self, link: Link, (to, count): (SocketAddr, usize), error: &io::Error) -> u64 {
-        let refusals = [libc::EINVAL, libc::EIO, libc::EMSGSIZE, libc::EOPNOTSUPP];
-        if count > 1 && error.raw_os_error().is_some_and(|number| refusals.contains(&number)) {
+    /// Handles the failure of the first batch, and returns how many datagrams were dropped.
+    ///
+    /// If the error may come from GSO, the first datagram is retried alone. If that succeeds, GSO
+    /// is switched off. Otherwise the datagram itself is at fault, and only it is dropped.
+    fn handle_send_error(
+        &mut self,
+        link: Link,
+        (to, count): (SocketAddr, usize),
+        error: &io::Error,
+    ) -> u64 {
+        let gso_errors = [libc::EINVAL, libc::EIO, libc::EMSGSIZE, libc::EOPNOTSUPP];
+        if count > 1 && error.raw_os_error().is_some_and(|number| gso_errors.contains(&number)) {
             let first = self.outgoing.get(&to).and_then(VecDeque::front);
-            let row = first.map(std::slice::from_ref).unwrap_or_default();
-            if let Err(error) = sys::send_rows(self.udp.get_ref().as_fd(), &[(to, row)]) {
-                return self.not_sent(link, (to, 1), &error);
+            let batch = first.map(std::slice::from_ref).unwrap_or_default();
+            if let Err(error) = sys::send_batches(self.udp.get_ref().as_fd(), &[(to, batch)]) {
+                return self.handle_send_error(link, (to, 1), &error);
             }
             self.drop_first(&to, 1);
-            self.rows = false;
+            self.uses_gso = false;
             return 0;
         }
         self.drop_first(&to, count);
@@ -212,8 +228,8 @@ impl Socket {
         count as u64
     }
 
-    /// Tells when the kernel has room. Without it the next turn tries again.
-    fn room(&self) -> Option<AsyncFd<OwnedFd>> {
+    /// Registers the socket for writing. If that fails, the next turn retries the send.
+    fn watch_writable(&self) -> Option<AsyncFd<OwnedFd>> {
         let socket = self.udp.get_ref().try_clone();
         socket.and_then(|socket| sys::watch_for(socket, Interest::WRITABLE)).ok()
     }
@@ -227,16 +243,18 @@ impl Socket {
     }
 }
 
-/// How many datagrams from the first on the kernel may send as one. A row crosses a virtual device
-/// uncut, whatever its MTU, so a single datagram, which may be an MTU probe, takes no shorter one.
-fn row(queue: &[Vec<u8>]) -> usize {
+/// How many datagrams at the front of `queue` form one batch.
+///
+/// A batch crosses a virtual device unsegmented, whatever its MTU. A single long datagram may be an
+/// MTU probe, so it is not batched with a shorter one.
+fn batch_len(queue: &[Vec<u8>]) -> usize {
     let Some(first) = queue.first() else { return 0 };
     let (mut count, mut bytes) = (1, first.len());
     for datagram in &queue[1..] {
         bytes += datagram.len();
-        let fits = (1..=first.len()).contains(&datagram.len()) && bytes <= ROW_BYTES;
+        let fits = (1..=first.len()).contains(&datagram.len()) && bytes <= MAX_BATCH_BYTES;
         let may_be_probe = count == 1 && first.len() > PROBE_MIN && datagram.len() < first.len();
-        if count == ROW || !fits || may_be_probe {
+        if count == MAX_BATCH_DATAGRAMS || !fits || may_be_probe {
             break;
         }
         count += 1;
@@ -247,25 +265,25 @@ fn row(queue: &[Vec<u8>]) -> usize {
     count
 }
 
-/// The rows for one system call. The receiver of the newest datagram comes last: that is often the
-/// token, and the other nodes should have their messages before it is passed on.
-fn next_rows(
+/// The batches for one system call. The destination of the newest datagram comes last, because that
+/// is often the token, and the other nodes should have their messages before it is passed on.
+fn next_batches(
     outgoing: &mut BTreeMap<SocketAddr, VecDeque<Vec<u8>>>,
     newest: Option<SocketAddr>,
-    in_rows: bool,
+    uses_gso: bool,
 ) -> Vec<(SocketAddr, &[Vec<u8>])> {
     let (last, others): (Vec<_>, Vec<_>) =
         outgoing.iter_mut().partition(|(to, _)| Some(**to) == newest);
-    let mut rows = Vec::new();
+    let mut batches = Vec::new();
     for (to, queue) in others.into_iter().chain(last) {
         let mut rest = &*queue.make_contiguous();
-        while !rest.is_empty() && rows.len() < SENT {
-            let (next, behind) = rest.split_at(if in_rows { row(rest) } else { 1 });
-            rows.push((*to, next));
-            rest = behind;
+        while !rest.is_empty() && batches.len() < BATCHES_PER_CALL {
+            let (next, tail) = rest.split_at(if uses_gso { batch_len(rest) } else { 1 });
+            batches.push((*to, next));
+            rest = tail;
         }
     }
-    rows
+    batches
 }
 
 #[cfg(test)]
@@ -282,15 +300,15 @@ mod tests {
 
     #[test]
     fn a_row_has_one_length_and_a_shorter_end() {
-        let row = |lens: &[usize]| row(queue(lens).make_contiguous());
-        assert_eq!(row(&[9, 9, 9, 4, 4]), 4);
-        assert_eq!(row(&[9, 9, 10]), 2);
-        assert_eq!(row(&[4, 9]), 1);
-        assert_eq!(row(&[1400, 30]), 1);
-        assert_eq!(row(&[1400, 1400, 30]), 3);
-        assert_eq!(row(&[]), 0);
-        assert_eq!(row(&[100; 200]), ROW);
-        assert_eq!(row(&[50_000, 20_000]), 1);
+        let batch_len = |lens: &[usize]| batch_len(queue(lens).make_contiguous());
+        assert_eq!(batch_len(&[9, 9, 9, 4, 4]), 4);
+        assert_eq!(batch_len(&[9, 9, 10]), 2);
+        assert_eq!(batch_len(&[4, 9]), 1);
+        assert_eq!(batch_len(&[1400, 30]), 1);
+        assert_eq!(batch_len(&[1400, 1400, 30]), 3);
+        assert_eq!(batch_len(&[]), 0);
+        assert_eq!(batch_len(&[100; 200]), MAX_BATCH_DATAGRAMS);
+        assert_eq!(batch_len(&[50_000, 20_000]), 1);
     }
 
     #[test]
@@ -300,10 +318,10 @@ mod tests {
             (address(2), queue(&[3, 9])),
             (address(3), queue(&[])),
         ]);
-        let mut plan = |newest, in_rows| {
-            let rows = next_rows(&mut outgoing, newest, in_rows);
-            let lens = |row: &[Vec<u8>]| row.iter().map(Vec::len).collect::<Vec<_>>();
-            rows.iter().map(|(to, row)| (to.port(), lens(row))).collect::<Vec<_>>()
+        let mut plan = |newest, uses_gso| {
+            let batches = next_batches(&mut outgoing, newest, uses_gso);
+            let lens = |batch: &[Vec<u8>]| batch.iter().map(Vec::len).collect::<Vec<_>>();
+            batches.iter().map(|(to, batch)| (to.port(), lens(batch))).collect::<Vec<_>>()
         };
         let first = (1, vec![9, 9, 3]);
         assert_eq!(plan(Some(address(1)), true), [(2, vec![3]), (2, vec![9]), first.clone()]);

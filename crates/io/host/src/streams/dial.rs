@@ -8,21 +8,30 @@ use tls::{Error, HANDSHAKE_TIMEOUT, Role};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{Instant, timeout};
 
-use super::setup::{Established, Setup};
-use super::{Reporter, StreamEvent, Target};
+use super::events::{Reporter, StreamEvent};
+use super::setup::{Established, Setup, Target};
 
-const HANDSHAKE: &str = " during the TLS handshake";
+/// The step that a dial has reached, for its error message.
+#[derive(Clone, Copy)]
+enum DialStep {
+    ReadKey,
+    Resolve,
+    Connect,
+    Handshake,
+}
 
 pub(super) async fn run(setup: Setup, target: Target, limit: Duration, reporter: Reporter<Conn>) {
-    let mut step = "";
+    let mut step = DialStep::Connect;
     let outcome = timeout(limit, establish(&setup, &target, limit, &mut step)).await;
     let event = match outcome.unwrap_or(Err(Error::TimedOut)) {
         Ok(stream) => StreamEvent::Dialed(stream),
         Err(error) => {
-            let step = match error {
-                Error::TimedOut => step,
+            let step = match (&error, step) {
+                (Error::TimedOut, DialStep::ReadKey) => " while reading the key",
+                (Error::TimedOut, DialStep::Resolve) => " while resolving the name",
+                (Error::TimedOut, DialStep::Handshake) => " during the TLS handshake",
                 // A peer without a usable key closes the connection before it has read anything.
-                Error::Io(_) if step == HANDSHAKE => {
+                (Error::Io(_), DialStep::Handshake) => {
                     " during the TLS handshake; see that node's log, and check that it has the key"
                 }
                 _ => "",
@@ -39,18 +48,18 @@ async fn establish(
     setup: &Setup,
     target: &Target,
     limit: Duration,
-    step: &mut &'static str,
+    step: &mut DialStep,
 ) -> Result<Box<Established>, Error> {
     let started = Instant::now();
-    *step = " while reading the key";
+    *step = DialStep::ReadKey;
     let context = format!("Connection to {target}");
     let connection = setup.prepare(Role::Client, target.security, &context).await?;
-    *step = " while resolving the name";
+    *step = DialStep::Resolve;
     let host = target.host.as_deref().unwrap_or_default();
     let addresses = setup.resolver.resolve(host, target.port).await?;
-    *step = "";
+    *step = DialStep::Connect;
     let socket = connect_any(&addresses, limit.saturating_sub(started.elapsed())).await?;
-    *step = HANDSHAKE;
+    *step = DialStep::Handshake;
     let handshake = timeout(HANDSHAKE_TIMEOUT, setup.handshake(socket, connection));
     handshake.await.unwrap_or(Err(Error::TimedOut))
 }

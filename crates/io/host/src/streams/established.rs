@@ -10,8 +10,8 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::mpsc::error::TryRecvError;
 
+use super::events::{Reporter, StreamEvent};
 use super::setup::{Established, flush, read_once, write_once};
-use super::{Reporter, StreamEvent};
 
 /// The unsent bytes at which the core gets `Blocked`, and then `Writable`.
 const BLOCKED_BYTES: usize = 8 << 20;
@@ -47,6 +47,7 @@ pub(super) async fn run(
     }
 }
 
+/// Moves messages between the core's queue and the socket, through the TLS connection.
 struct Pump {
     socket: TcpStream,
     connection: Connection,

@@ -11,8 +11,8 @@ use tls::{Error, HANDSHAKE_TIMEOUT, Role};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinHandle, JoinSet};
 
-use super::setup::Setup;
-use super::{ListenerEvent, Reporter, Target};
+use super::events::{ListenerEvent, Reporter};
+use super::setup::{Setup, Target};
 
 /// How many handshakes a listener runs at a time.
 const MAX_HANDSHAKES: usize = 128;
@@ -50,12 +50,13 @@ pub(super) async fn run(
 pub(super) fn choose_victim<T>(oldest_first: &[(T, IpAddr)]) -> Option<usize> {
     let mut counts = BTreeMap::<IpAddr, usize>::new();
     oldest_first.iter().for_each(|(_, address)| *counts.entry(*address).or_default() += 1);
-    let most = counts.values().max()?;
-    oldest_first.iter().position(|(_, address)| counts[address] == *most)
+    let max = counts.values().max()?;
+    oldest_first.iter().position(|(_, address)| counts[address] == *max)
 }
 
 async fn open(setup: &Setup, target: &Target) -> Result<TcpListener, Error> {
-    // A trial reveals a broken setup at once. The key alone may still be installed later.
+    // Prepare a trial connection, which reveals a broken setup at once. A missing key is only a
+    // warning, because it may be installed later.
     let context = format!("Listener on {target}");
     match setup.prepare(Role::Server, target.security, &context).await {
         Ok(_) => {}
@@ -150,7 +151,8 @@ async fn admit(
     reporter: Reporter<ListenerId>,
 ) {
     let handshake = async {
-        // A peer that sends nothing costs neither a session nor a read of the key.
+        // Wait for the first byte, so that a silent peer costs neither a TLS session nor a key
+        // read.
         if security != Security::Clear && socket.peek(&mut [0]).await? == 0 {
             return Err(Error::Closed);
         }

@@ -6,6 +6,7 @@
 
 mod dial;
 mod established;
+mod events;
 mod listen;
 mod resolve;
 mod setup;
@@ -14,10 +15,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use sansio::edge::{Conn, DialError, Frame, Input, ListenerId, Security};
+use sansio::edge::{Conn, DialError, Frame, Input, ListenerId};
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinHandle, JoinSet};
 
+use events::{Event, ListenerEvent, Reporter, Serial, StreamEvent};
+pub use setup::StreamSettings;
+pub(crate) use setup::Target;
 use setup::{Established, Setup};
 
 /// Accepted streams are numbered from here, far above accepted local connections.
@@ -28,61 +32,6 @@ const QUEUED_EVENTS: usize = 64;
 
 /// How many accepted streams without a key may wait for the core's first frame.
 const MAX_UNTRUSTED: usize = 128;
-
-/// The settings of a daemon's TCP streams.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StreamSettings {
-    /// The key files and algorithms.
-    pub tls: tls::Settings,
-    /// `TCP_USER_TIMEOUT`: how long sent data may stay unacknowledged before a stream fails.
-    pub user_timeout: Option<Duration>,
-}
-
-/// What a task reports about a stream.
-enum StreamEvent {
-    Dialed(Box<Established>),
-    DialFailed(DialError, String),
-    Frame(Frame),
-    Blocked,
-    Writable,
-    Closed(String),
-}
-
-/// What a task reports about a listener.
-enum ListenerEvent {
-    Listening,
-    Failed(String),
-    Accepted(Box<Established>),
-}
-
-/// Tells apart two uses of the same number, so that late events of the first are dropped.
-type Serial = u64;
-
-enum Event {
-    Stream(Conn, Serial, StreamEvent),
-    Listener(ListenerId, Serial, ListenerEvent),
-}
-
-/// A task's way to the loop.
-#[derive(Clone)]
-struct Reporter<Id> {
-    id: Id,
-    serial: Serial,
-    events: mpsc::Sender<Event>,
-}
-
-// Sending fails only while the daemon exits, when no event matters.
-impl Reporter<Conn> {
-    async fn report(&self, event: StreamEvent) {
-        let _ = self.events.send(Event::Stream(self.id, self.serial, event)).await;
-    }
-}
-
-impl Reporter<ListenerId> {
-    async fn report(&self, event: ListenerEvent) {
-        let _ = self.events.send(Event::Listener(self.id, self.serial, event)).await;
-    }
-}
 
 enum Stream {
     Dialing(AbortHandle),
@@ -105,7 +54,7 @@ pub(crate) struct Streams<R> {
     events: mpsc::Receiver<Event>,
     /// An event that was received while waiting.
     held: Option<Event>,
-    /// Inputs that come from no task.
+    /// Inputs that this module produces itself, without a task.
     inputs: VecDeque<Input<R>>,
     last_serial: Serial,
     next_accepted: u64,
@@ -155,7 +104,7 @@ impl<R> Streams<R> {
         }
     }
 
-    /// Starts a listener. It replaces one with the same number.
+    /// Starts a listener. It replaces one with the same ID.
     pub(crate) fn listen(&mut self, id: ListenerId, target: Target) {
         self.stop_listening(id);
         let reporter = self.reporter(id);
@@ -268,6 +217,7 @@ impl<R> Streams<R> {
                 if !stream.connection.is_trusted() {
                     self.make_room_for_untrusted();
                     self.untrusted.push((conn, address));
+                    debug_assert!(self.untrusted.len() <= MAX_UNTRUSTED);
                 }
                 self.open(conn, *stream);
                 Input::Incoming { conn, listener: id, address: address.to_string() }
@@ -303,23 +253,6 @@ impl<R> Streams<R> {
         match &self.setup {
             Some(setup) => Ok(setup.clone()),
             None => Ok(self.setup.insert(Setup::start(self.settings.clone())?).clone()),
-        }
-    }
-}
-
-/// Where to connect or listen.
-pub(crate) struct Target {
-    /// None, for a listener, means all addresses.
-    pub(crate) host: Option<String>,
-    pub(crate) port: u16,
-    pub(crate) security: Security,
-}
-
-impl std::fmt::Display for Target {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match &self.host {
-            Some(host) => write!(f, "{host} port {}", self.port),
-            None => write!(f, "port {}", self.port),
         }
     }
 }

@@ -13,11 +13,36 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::StreamSettings;
 use super::resolve::Resolver;
 
 const LOG_LINES: u32 = 10;
 const LOG_PERIOD: Duration = Duration::from_secs(60);
+
+/// The settings of a daemon's TCP streams.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StreamSettings {
+    /// The key files and algorithms.
+    pub tls: tls::Settings,
+    /// `TCP_USER_TIMEOUT`: how long sent data may stay unacknowledged before a stream fails.
+    pub user_timeout: Option<Duration>,
+}
+
+/// Where to connect or listen.
+pub(crate) struct Target {
+    /// None, for a listener, means all addresses.
+    pub(crate) host: Option<String>,
+    pub(crate) port: u16,
+    pub(crate) security: Security,
+}
+
+impl std::fmt::Display for Target {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.host {
+            Some(host) => write!(f, "{host} port {}", self.port),
+            None => write!(f, "port {}", self.port),
+        }
+    }
+}
 
 /// A stream whose handshake is complete, on its way to the loop's thread.
 pub(super) struct Established {
@@ -103,7 +128,8 @@ impl Setup {
             socket2::SockRef::from(&socket).set_tcp_user_timeout(Some(timeout))?;
         }
         loop {
-            // A failure leaves an alert in the output, which tells the peer the reason.
+            // A failed handshake leaves a TLS alert in the output. Flush it, so that the peer
+            // learns the reason.
             let progress = connection.handshake();
             let flushed = flush(&socket, &mut connection).await;
             let is_complete = progress?;
@@ -152,7 +178,8 @@ pub(super) async fn flush(socket: &TcpStream, connection: &mut Connection) -> Re
     Ok(())
 }
 
-/// A log for lines that peers can provoke. It takes [`LOG_LINES`] in each [`LOG_PERIOD`].
+/// A rate-limited log for lines that peers can provoke. It accepts [`LOG_LINES`] lines in each
+/// [`LOG_PERIOD`].
 #[derive(Clone, Default)]
 pub(super) struct LimitedLog(Arc<Mutex<LogBudget>>);
 

@@ -1,10 +1,9 @@
-//! A running test daemon, and what tests need around it.
+//! Starts and controls the test daemon, and provides temporary directories and small disks.
 
 use std::io::{BufRead, BufReader};
 use std::net::UdpSocket;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, ChildStderr, Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
@@ -14,18 +13,18 @@ use nix::sys::stat::Mode;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{Pid, mkfifo};
 
-/// No condition takes longer unless something is broken.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+/// The limit for every wait. Only a failure takes this long.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A test daemon; killed when dropped.
+/// A running test daemon. Dropping it kills the process.
 pub(crate) struct Daemon {
     process: Child,
     socket: UdpSocket,
-    /// What it printed before it was ready.
+    /// The dumpable flag that the daemon printed at startup.
     pub(crate) dumpable: bool,
 }
 
-/// How to start one.
+/// The command that starts a test daemon.
 pub(crate) fn command(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_host-testd"));
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped());
@@ -48,7 +47,7 @@ impl Daemon {
         let dumpable = value("dumpable") == "true";
         let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback address");
         socket.connect(("127.0.0.1", port)).expect("loopback");
-        socket.set_read_timeout(Some(PATIENCE)).expect("a timeout");
+        socket.set_read_timeout(Some(TIMEOUT)).expect("a timeout");
         Self { process, socket, dumpable }
     }
 
@@ -56,40 +55,40 @@ impl Daemon {
         i32::try_from(self.process.id()).expect("a pid")
     }
 
-    pub(crate) fn say(&self, text: &str) {
+    pub(crate) fn send(&self, text: &str) {
         self.socket.send(text.as_bytes()).expect("sent");
     }
 
-    pub(crate) fn hear(&self) -> String {
+    pub(crate) fn receive(&self) -> String {
         let mut buffer = [0; 65_536];
         loop {
             match self.socket.recv(&mut buffer) {
                 Ok(len) => return String::from_utf8_lossy(&buffer[..len]).into_owned(),
-                // A machine that stood still ends a wait that has its time.
+                // A receive with a timeout is interrupted if this process is paused.
                 Err(why) if why.kind() == std::io::ErrorKind::Interrupted => {}
                 Err(why) => panic!("the daemon does not answer: {why}"),
             }
         }
     }
 
-    pub(crate) fn ask(&self, text: &str) -> String {
-        self.say(text);
-        self.hear()
+    pub(crate) fn request(&self, text: &str) -> String {
+        self.send(text);
+        self.receive()
     }
 
-    /// Ticks, worst lateness, inputs.
+    /// The number of ticks, the worst lateness of a tick, and the number of inputs.
     pub(crate) fn stats(&self) -> (u64, Duration, u64) {
-        // A flood may have left no room for the question: it is asked again.
-        let asked_again = Some(Duration::from_millis(500));
-        self.socket.set_read_timeout(asked_again).expect("a timeout");
-        let text = until("statistics", || {
-            self.say("stats");
+        // The request is repeated, because a flood may have filled the daemon's socket.
+        let retry_interval = Some(Duration::from_millis(500));
+        self.socket.set_read_timeout(retry_interval).expect("a timeout");
+        let text = wait_for("statistics", || {
+            self.send("stats");
             let mut buffer = [0; 1000];
             let len = self.socket.recv(&mut buffer).ok()?;
             let text = String::from_utf8_lossy(&buffer[..len]).into_owned();
             text.starts_with("stats ").then_some(text)
         });
-        self.socket.set_read_timeout(Some(PATIENCE)).expect("a timeout");
+        self.socket.set_read_timeout(Some(TIMEOUT)).expect("a timeout");
         let mut numbers = text.split(' ').skip(1).map(|n| n.parse::<u64>().expect("a number"));
         let mut next = || numbers.next().expect("three numbers");
         (next(), Duration::from_micros(next()), next())
@@ -99,7 +98,7 @@ impl Daemon {
         kill(Pid::from_raw(self.pid()), signal).expect("the daemon lives");
     }
 
-    /// Stops it, and waits until all its threads stand.
+    /// Sends SIGSTOP, and waits until all threads have stopped.
     pub(crate) fn stop(&self) {
         self.signal(Signal::SIGSTOP);
         let pid = Pid::from_raw(self.pid());
@@ -118,7 +117,7 @@ impl Daemon {
     }
 
     pub(crate) fn wait(&mut self) -> ExitStatus {
-        until("the daemon ends", || self.process.try_wait().expect("a child of ours"))
+        wait_for("the daemon ends", || self.process.try_wait().expect("a child of ours"))
     }
 
     pub(crate) fn take_stderr(&mut self) -> ChildStderr {
@@ -133,17 +132,17 @@ impl Drop for Daemon {
     }
 }
 
-/// A field of the text of a /proc/PID/status, its white space made single.
+/// A field of a /proc/PID/status text, with runs of white space collapsed.
 pub(crate) fn status_field(status: &str, field: &str) -> String {
     let line = status.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'));
     line.unwrap_or_default().split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Waits until there is something.
-pub(crate) fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let end = Instant::now() + PATIENCE;
+/// Polls until `check` returns a value, and panics after [`TIMEOUT`].
+pub(crate) fn wait_for<T>(what: &str, mut check: impl FnMut() -> Option<T>) -> T {
+    let end = Instant::now() + TIMEOUT;
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = check() {
             return found;
         }
         assert!(Instant::now() < end, "in vain: {what}");
@@ -151,28 +150,24 @@ pub(crate) fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     }
 }
 
-/// A folder of a test's own that vanishes with it.
-pub(crate) struct Scratch(PathBuf);
+/// A temporary directory for one test.
+pub(crate) struct Scratch(tempfile::TempDir);
 
 impl Scratch {
     pub(crate) fn new() -> Self {
-        static NEXT: AtomicU32 = AtomicU32::new(0);
-        let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let path = std::env::temp_dir().join(format!("host-it-{}-{number}", std::process::id()));
-        std::fs::create_dir_all(&path).expect("a scratch folder");
-        Self(path)
+        Self(tempfile::tempdir().expect("a temporary directory"))
     }
 
     pub(crate) fn path(&self) -> &Path {
-        &self.0
+        self.0.path()
     }
 
-    /// A path in it as an argument.
+    /// The path of `name` in the directory, as a string for arguments.
     pub(crate) fn at(&self, name: &str) -> String {
-        self.0.join(name).to_str().expect("UTF-8").to_string()
+        self.path().join(name).to_str().expect("UTF-8").to_string()
     }
 
-    /// A named pipe in it: who opens it waits for the other end.
+    /// Creates a FIFO in the directory. Opening it blocks until its other end is opened.
     pub(crate) fn pipe(&self, name: &str) -> String {
         let path = self.at(name);
         mkfifo(path.as_str(), Mode::S_IRWXU).expect("a pipe");
@@ -180,41 +175,34 @@ impl Scratch {
     }
 }
 
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
-}
-
-/// A tmpfs of a few pages for one test, in a mount namespace of the test's
-/// thread and the processes that it starts: nothing is left behind, however
-/// the test ends.
+/// A small tmpfs for one test. It is mounted in a namespace of the test's thread and its child
+/// processes, so nothing is left behind however the test ends.
 pub(crate) struct SmallDisk {
-    folder: Scratch,
+    directory: Scratch,
 }
 
 impl SmallDisk {
     pub(crate) fn new(kib: u32) -> Self {
         let need = "mounting a tmpfs needs root: run the tests as root";
-        let folder = Scratch::new();
+        let directory = Scratch::new();
         let (none, private) = (None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE);
         unshare(CloneFlags::CLONE_NEWNS).expect(need);
         mount(none, "/", none, private, none).expect(need);
         let size = format!("size={kib}k,mode=755");
         let flags = MsFlags::empty();
-        mount(Some("host-it"), folder.path(), Some("tmpfs"), flags, Some(&*size)).expect(need);
-        Self { folder }
+        mount(Some("host-it"), directory.path(), Some("tmpfs"), flags, Some(&*size)).expect(need);
+        Self { directory }
     }
 
     pub(crate) fn path(&self) -> &Path {
-        self.folder.path()
+        self.directory.path()
     }
 
     pub(crate) fn at(&self, name: &str) -> String {
-        self.folder.at(name)
+        self.directory.at(name)
     }
 
-    /// Leaves no byte free.
+    /// Uses up all free space.
     pub(crate) fn fill(&self) {
         let _ = std::fs::write(self.path().join("ballast"), vec![0; 64 << 20]);
     }
@@ -226,6 +214,6 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        let _ = umount2(self.folder.path(), MntFlags::MNT_DETACH);
+        let _ = umount2(self.directory.path(), MntFlags::MNT_DETACH);
     }
 }

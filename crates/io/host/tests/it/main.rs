@@ -1,4 +1,4 @@
-//! The driver as a process: every test starts the test daemon of its own.
+//! Tests of the driver as a process. Each test starts its own test daemon.
 
 mod children;
 mod daemon;

@@ -1,4 +1,4 @@
-//! The table of privileges against what the kernel says of a running daemon.
+//! Compares each role's privileges with those that the kernel reports for a running daemon.
 
 use std::process::Stdio;
 
@@ -6,7 +6,7 @@ use host::privileges::{Capabilities, Role};
 
 use crate::daemon::{Daemon, command};
 
-/// As DESIGN.md has it: who runs as whom.
+/// The daemons that run as hacluster.
 const HACLUSTER: [Role; 4] = [Role::Based, Role::Schedulerd, Role::Attrd, Role::Controld];
 
 fn id(kind: &str, name: &str) -> String {
@@ -51,7 +51,7 @@ fn each_daemon_runs_with_its_row() {
         let no_new = if row.no_new_privs { "1" } else { "0" };
         assert_eq!(daemon.status("NoNewPrivs"), no_new, "{name}");
         assert_eq!(daemon.dumpable, row.dumpable, "{name}");
-        assert_eq!(daemon.ask("hello"), "hello", "{name} works");
+        assert_eq!(daemon.request("hello"), "hello", "{name} works");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Signals, pid file, readiness, log levels, IPC: the process around the core.
+//! Signals, the pid file, readiness, log levels and IPC.
 
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
@@ -6,15 +6,15 @@ use std::process::Stdio;
 
 use nix::sys::signal::Signal;
 
-use crate::daemon::{Daemon, PATIENCE, Scratch, command, until};
+use crate::daemon::{Daemon, Scratch, TIMEOUT, command, wait_for};
 
 #[test]
 fn sigterm_and_sigint_are_a_stop() {
     for signal in [Signal::SIGTERM, Signal::SIGINT] {
         let mut daemon = Daemon::start(&[]);
-        assert_eq!(daemon.ask("hello"), "hello");
+        assert_eq!(daemon.request("hello"), "hello");
         daemon.signal(signal);
-        assert_eq!(daemon.hear(), "stop");
+        assert_eq!(daemon.receive(), "stop");
         assert!(daemon.wait().success());
     }
 }
@@ -23,12 +23,12 @@ fn sigterm_and_sigint_are_a_stop() {
 fn a_state_directory_that_is_not_there_is_refused_at_the_start() {
     let scratch = Scratch::new();
     std::fs::write(scratch.path().join("file"), "x").expect("a file");
-    for (folder, why) in [("nowhere", "No such file"), ("file", "is not a directory")] {
-        let argument = format!("state={}", scratch.at(folder));
+    for (directory, why) in [("nowhere", "No such file"), ("file", "is not a directory")] {
+        let argument = format!("state={}", scratch.at(directory));
         let refused = command(&[&argument]).stderr(Stdio::piped()).output().expect("it starts");
         let text = String::from_utf8_lossy(&refused.stderr).into_owned();
         assert_eq!(refused.status.code(), Some(1), "{text}");
-        assert!(text.contains(&scratch.at(folder)) && text.contains(why), "{text}");
+        assert!(text.contains(&scratch.at(directory)) && text.contains(why), "{text}");
     }
 }
 
@@ -46,7 +46,7 @@ fn one_instance_by_pid_file_and_a_crash_leaves_no_obstacle() {
     first.signal(Signal::SIGKILL);
     first.wait();
     let mut third = Daemon::start(&[&argument]);
-    third.say("exit 0");
+    third.send("exit 0");
     assert!(third.wait().success());
     assert!(!scratch.path().join("d.pid").exists(), "removed at the end");
 }
@@ -62,8 +62,8 @@ fn the_service_manager_is_told() {
         (UnixDatagram::bind_addr(&by_name).expect("a socket"), format!("@{abstract_name}")),
     ];
     for (manager, name) in managers {
-        manager.set_read_timeout(Some(PATIENCE)).expect("a timeout");
-        let hear = || {
+        manager.set_read_timeout(Some(TIMEOUT)).expect("a timeout");
+        let receive = || {
             let mut buffer = [0; 200];
             let len = manager.recv(&mut buffer).expect("a notification");
             String::from_utf8_lossy(&buffer[..len]).into_owned()
@@ -71,25 +71,25 @@ fn the_service_manager_is_told() {
         let mut command = command(&[]);
         command.env("NOTIFY_SOCKET", &name);
         let daemon = Daemon::from(command);
-        assert_eq!(hear(), "READY=1\n");
-        assert_eq!(daemon.ask("hello"), "hello");
+        assert_eq!(receive(), "READY=1\n");
+        assert_eq!(daemon.request("hello"), "hello");
         daemon.signal(Signal::SIGHUP);
-        assert_eq!(daemon.hear(), "reload");
-        assert!(hear().starts_with("RELOADING=1\nMONOTONIC_USEC="));
-        assert_eq!(hear(), "READY=1\n");
+        assert_eq!(daemon.receive(), "reload");
+        assert!(receive().starts_with("RELOADING=1\nMONOTONIC_USEC="));
+        assert_eq!(receive(), "READY=1\n");
         daemon.signal(Signal::SIGTERM);
-        assert_eq!(hear(), "STOPPING=1\n");
+        assert_eq!(receive(), "STOPPING=1\n");
     }
 }
 
 #[test]
 fn the_signals_of_the_references_recorder_end_nobody() {
     let daemon = Daemon::start(&[]);
-    // It runs, and not only its process does.
-    assert_eq!(daemon.ask("hello"), "hello");
+    // Wait until the event loop runs, and so handles signals.
+    assert_eq!(daemon.request("hello"), "hello");
     for signal in [Signal::SIGUSR1, Signal::SIGTRAP, Signal::SIGUSR2] {
         daemon.signal(signal);
-        assert_eq!(daemon.ask("hello"), "hello");
+        assert_eq!(daemon.request("hello"), "hello");
     }
 }
 
@@ -99,17 +99,17 @@ fn sighup_reopens_the_log_and_reads_its_level_again() {
     let (log, levels) = (scratch.at("log"), scratch.at("levels"));
     let daemon = Daemon::start(&[&format!("file={log}"), &format!("levels={levels}")]);
     let text = || std::fs::read_to_string(&log).unwrap_or_default();
-    daemon.say("debug quiet");
-    daemon.say("log 1");
-    until("an info line", || text().contains("line 0").then_some(()));
+    daemon.send("debug quiet");
+    daemon.send("log 1");
+    wait_for("an info line", || text().contains("line 0").then_some(()));
     assert!(!text().contains("quiet"));
     std::fs::rename(&log, scratch.at("log.1")).expect("rotated");
     std::fs::write(&levels, "debug\n").expect("configured");
     daemon.signal(Signal::SIGHUP);
-    assert_eq!(daemon.hear(), "reload");
-    // The level is read beside the loop: it comes soon.
-    until("a debug line in the new file", || {
-        daemon.say("debug loud");
+    assert_eq!(daemon.receive(), "reload");
+    // The level is read on another thread, so it takes effect a little later.
+    wait_for("a debug line in the new file", || {
+        daemon.send("debug loud");
         text().contains("debug: debug loud").then_some(())
     });
     let line = text().lines().find(|line| line.contains("debug loud")).expect("a line").to_string();
@@ -119,14 +119,14 @@ fn sighup_reopens_the_log_and_reads_its_level_again() {
 #[test]
 fn a_panic_of_the_core_is_logged_and_recorded() {
     let scratch = Scratch::new();
-    let (log, folder) = (scratch.at("log"), scratch.at("rec"));
+    let (log, directory) = (scratch.at("log"), scratch.at("rec"));
     let mut daemon = Daemon::from({
-        let mut command = command(&[&format!("file={log}"), &format!("record={folder}")]);
+        let mut command = command(&[&format!("file={log}"), &format!("record={directory}")]);
         command.stderr(Stdio::null());
         command
     });
-    assert_eq!(daemon.ask("hello"), "hello");
-    daemon.say("panic");
+    assert_eq!(daemon.request("hello"), "hello");
+    daemon.send("panic");
     assert_eq!(daemon.wait().code(), Some(101));
     assert!(std::fs::read_to_string(&log).expect("a log").contains("as asked"));
     let report = crate::recording::play(&scratch.path().join("rec"), 0);
@@ -140,26 +140,26 @@ fn a_daemon_serves_and_uses_local_services() {
     let service = format!("host-it-{}", std::process::id());
     let server = Daemon::start(&[&format!("service={service}")]);
     let client = Daemon::start(&[]);
-    assert_eq!(server.ask("hello"), "hello");
-    let answer = client.ask("connect 1 nobody-serves-this");
+    assert_eq!(server.request("hello"), "hello");
+    let answer = client.request("connect 1 nobody-serves-this");
     assert!(answer.starts_with("closed 1 "), "{answer}");
-    assert_eq!(client.ask(&format!("connect 2 {service}")), "connected 2 0");
+    assert_eq!(client.request(&format!("connect 2 {service}")), "connected 2 0");
     let conn = 1_u64 << 32;
-    assert_eq!(server.hear(), format!("accepted {conn} {service} 0"));
-    assert_eq!(client.ask("request 2 7 100"), "frame 2 Response 7 100");
-    assert_eq!(server.hear(), format!("frame {conn} Request 7 100"));
-    server.say(&format!("event {conn} 9 200"));
-    assert_eq!(client.hear(), "frame 2 Event 9 200");
-    // Held back, served again.
-    server.say(&format!("flow {conn} 1"));
-    assert_eq!(server.ask("held"), "held");
-    client.say("request 2 8 10");
-    server.say(&format!("flow {conn} 0"));
-    assert_eq!(client.hear(), "frame 2 Response 8 10");
-    assert_eq!(server.hear(), format!("frame {conn} Request 8 10"));
-    server.say(&format!("close {conn}"));
-    assert!(client.hear().starts_with("closed 2 "));
-    assert_eq!(server.ask("nothing more of it"), "nothing more of it");
+    assert_eq!(server.receive(), format!("accepted {conn} {service} 0"));
+    assert_eq!(client.request("request 2 7 100"), "frame 2 Response 7 100");
+    assert_eq!(server.receive(), format!("frame {conn} Request 7 100"));
+    server.send(&format!("event {conn} 9 200"));
+    assert_eq!(client.receive(), "frame 2 Event 9 200");
+    // Flow control holds a request back until it is lifted.
+    server.send(&format!("flow {conn} 1"));
+    assert_eq!(server.request("held"), "held");
+    client.send("request 2 8 10");
+    server.send(&format!("flow {conn} 0"));
+    assert_eq!(client.receive(), "frame 2 Response 8 10");
+    assert_eq!(server.receive(), format!("frame {conn} Request 8 10"));
+    server.send(&format!("close {conn}"));
+    assert!(client.receive().starts_with("closed 2 "));
+    assert_eq!(server.request("nothing more of it"), "nothing more of it");
 }
 
 #[test]
@@ -167,30 +167,31 @@ fn a_client_that_does_not_read_is_first_blocked_and_then_dropped() {
     let service = format!("host-it-slow-{}", std::process::id());
     let server = Daemon::start(&[&format!("service={service}")]);
     let client = Daemon::start(&[]);
-    assert_eq!(server.ask("hello"), "hello");
-    assert_eq!(client.ask(&format!("connect 1 {service}")), "connected 1 0");
+    assert_eq!(server.request("hello"), "hello");
+    assert_eq!(client.request(&format!("connect 1 {service}")), "connected 1 0");
     let conn = 1_u64 << 32;
-    assert_eq!(server.hear(), format!("accepted {conn} {service} 0"));
+    assert_eq!(server.receive(), format!("accepted {conn} {service} 0"));
     client.stop();
-    // Past what the rings hold and the first mark of the queue, short of the second.
-    server.say(&format!("events {conn} 2500 3000"));
-    assert_eq!(server.hear(), format!("blocked {conn}"));
+    // This exceeds the rings and the threshold for `Blocked`, but not the limit that closes the
+    // connection.
+    server.send(&format!("events {conn} 2500 3000"));
+    assert_eq!(server.receive(), format!("blocked {conn}"));
     client.signal(Signal::SIGCONT);
-    assert_eq!(server.hear(), format!("writable {conn}"));
+    assert_eq!(server.receive(), format!("writable {conn}"));
     client.stop();
-    server.say(&format!("events {conn} 9000 3000"));
-    assert_eq!(server.hear(), format!("blocked {conn}"));
-    assert!(server.hear().starts_with(&format!("closed {conn} ")));
+    server.send(&format!("events {conn} 9000 3000"));
+    assert_eq!(server.receive(), format!("blocked {conn}"));
+    assert!(server.receive().starts_with(&format!("closed {conn} ")));
     client.signal(Signal::SIGCONT);
 }
 
 #[test]
 fn a_second_signal_ends_at_once() {
     let mut daemon = Daemon::start(&["stubborn=1"]);
-    assert_eq!(daemon.ask("hello"), "hello");
+    assert_eq!(daemon.request("hello"), "hello");
     daemon.signal(Signal::SIGTERM);
-    assert_eq!(daemon.hear(), "stop");
-    assert_eq!(daemon.ask("still here"), "still here");
+    assert_eq!(daemon.receive(), "stop");
+    assert_eq!(daemon.request("still here"), "still here");
     daemon.signal(Signal::SIGTERM);
     assert_eq!(daemon.wait().code(), Some(143));
 }
@@ -206,15 +207,15 @@ fn descriptor_limits(pid: i32) -> (String, String) {
 #[test]
 fn a_daemon_has_all_descriptors_it_may_have_and_its_children_the_usual() {
     use nix::sys::resource::{Resource, getrlimit, setrlimit};
-    // What the daemon inherits; raised again below for other tests in this process.
+    // The daemon inherits a lowered limit. It is restored for the other tests in this process.
     let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).expect("limits");
     let low = soft.min(hard - 1);
     setrlimit(Resource::RLIMIT_NOFILE, low, hard).expect("a lower soft limit");
     let daemon = Daemon::start(&[]);
     setrlimit(Resource::RLIMIT_NOFILE, soft, hard).expect("the old limit");
-    assert_eq!(daemon.ask("hello"), "hello");
+    assert_eq!(daemon.request("hello"), "hello");
     assert_eq!(descriptor_limits(daemon.pid()), (hard.to_string(), hard.to_string()));
-    let child = daemon.ask("spawn 1 9999 4000 - /bin/grep ^Max.open.files /proc/self/limits");
+    let child = daemon.request("spawn 1 9999 4000 - /bin/grep ^Max.open.files /proc/self/limits");
     let words: Vec<&str> = child.split_whitespace().collect();
     let at = words.iter().position(|word| *word == "files").expect("a line of open files");
     assert_eq!(words[at + 1], low.to_string(), "{child}");

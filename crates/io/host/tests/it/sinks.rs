@@ -1,4 +1,4 @@
-//! A hung or full log costs lines, which are counted, and no deadline.
+//! A hung or full log loses lines and counts them, but delays no deadline.
 
 use std::fs::{self, OpenOptions};
 use std::io::{BufRead, BufReader, Read};
@@ -9,21 +9,21 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 
-use crate::daemon::{Daemon, PATIENCE, Scratch, SmallDisk, command, until};
+use crate::daemon::{Daemon, Scratch, SmallDisk, TIMEOUT, command, wait_for};
 
 const PERIOD: Duration = Duration::from_millis(500);
 /// More lines per tick than any queue and pipe hold.
 const NOISE: [&str; 2] = ["period=500", "lines=4000"];
 
-/// Lets it tick against the obstacle and asserts that no tick was missed.
+/// Waits for several ticks, and asserts that none was late by a whole period.
 fn assert_ticks_in_time(daemon: &Daemon) {
     let (before, ..) = daemon.stats();
-    until("ticks", || (daemon.stats().0 >= before + 4).then_some(()));
+    wait_for("ticks", || (daemon.stats().0 >= before + 4).then_some(()));
     let (_, late, _) = daemon.stats();
     assert!(late < PERIOD, "a tick was {late:?} late");
 }
 
-fn confesses(line: &str, name: &str) -> bool {
+fn reports_loss(line: &str, name: &str) -> bool {
     line.contains("lines were lost") && line.contains(&format!("\"{name}\""))
 }
 
@@ -34,7 +34,7 @@ fn a_standard_error_that_nobody_reads() {
     let mut daemon = Daemon::from(command);
     assert_ticks_in_time(&daemon);
     let mut lines = BufReader::new(daemon.take_stderr()).lines();
-    assert!(lines.any(|line| confesses(&line.expect("text"), "stderr")));
+    assert!(lines.any(|line| reports_loss(&line.expect("text"), "stderr")));
 }
 
 #[test]
@@ -42,12 +42,12 @@ fn a_pipe_in_the_place_of_the_log_file_that_nobody_reads() {
     let scratch = Scratch::new();
     let path = scratch.at("log");
     nix::unistd::mkfifo(path.as_str(), nix::sys::stat::Mode::S_IRWXU).expect("a pipe");
-    // Open at both ends, so that the daemon does not wait in open already.
+    // Open both ends, so that the daemon's open does not block.
     let pipe = OpenOptions::new().read(true).write(true).open(&path).expect("the pipe");
     let daemon = Daemon::start(&[&NOISE[..], &[&format!("file={path}")]].concat());
     assert_ticks_in_time(&daemon);
     let mut lines = BufReader::new(pipe).lines();
-    assert!(lines.any(|line| confesses(&line.expect("text"), "file")));
+    assert!(lines.any(|line| reports_loss(&line.expect("text"), "file")));
 }
 
 #[test]
@@ -57,8 +57,8 @@ fn a_pipe_without_a_reader_hangs_already_at_open() {
     nix::unistd::mkfifo(path.as_str(), nix::sys::stat::Mode::S_IRWXU).expect("a pipe");
     let mut daemon = Daemon::start(&[&NOISE[..], &[&format!("file={path}")]].concat());
     assert_ticks_in_time(&daemon);
-    // Nor does it hold up the end.
-    daemon.say("exit 0");
+    // The hung log does not delay the exit either.
+    daemon.send("exit 0");
     assert!(daemon.wait().success());
 }
 
@@ -70,9 +70,9 @@ fn a_log_on_a_full_disk() {
     let daemon = Daemon::start(&[&NOISE[..], &[&format!("file={path}")]].concat());
     assert_ticks_in_time(&daemon);
     disk.empty();
-    until("the losses are said", || {
+    wait_for("the losses are said", || {
         let text = fs::read(&path).ok()?;
-        String::from_utf8_lossy(&text).lines().any(|line| confesses(line, "file")).then_some(())
+        String::from_utf8_lossy(&text).lines().any(|line| reports_loss(line, "file")).then_some(())
     });
 }
 
@@ -82,7 +82,7 @@ fn a_system_logger_and_a_journal_that_do_not_read() {
         let scratch = Scratch::new();
         let path = scratch.at("socket");
         let logger = UnixDatagram::bind(&path).expect("a socket");
-        logger.set_read_timeout(Some(PATIENCE)).expect("a timeout");
+        logger.set_read_timeout(Some(TIMEOUT)).expect("a timeout");
         let daemon = Daemon::start(&[&NOISE[..], &[&format!("{name}={path}")]].concat());
         assert_ticks_in_time(&daemon);
         let mut buffer = vec![0; 65_536];
@@ -103,7 +103,7 @@ fn a_system_logger_and_a_journal_that_do_not_read() {
                 assert!(first.contains("\nMESSAGE="), "{first}");
             }
         }
-        while !confesses(&next(), name) {}
+        while !reports_loss(&next(), name) {}
     }
 }
 
@@ -112,13 +112,13 @@ fn a_system_logger_that_comes_back_is_found_again() {
     let scratch = Scratch::new();
     let path = scratch.at("socket");
     let daemon = Daemon::start(&[&format!("syslog={path}")]);
-    daemon.say("log 3");
-    assert_eq!(daemon.ask("hello"), "hello");
+    daemon.send("log 3");
+    assert_eq!(daemon.request("hello"), "hello");
     for _ in 0..2 {
         let logger = UnixDatagram::bind(&path).expect("a socket");
         logger.set_read_timeout(Some(Duration::from_millis(20))).expect("a timeout");
-        until("a line", || {
-            daemon.say("log 1");
+        wait_for("a line", || {
+            daemon.send("log 1");
             logger.recv(&mut [0; 1000]).ok()
         });
         drop(logger);
@@ -131,27 +131,29 @@ fn observations_are_lines_of_the_schema() {
     let scratch = Scratch::new();
     let path = scratch.at("observations");
     let mut daemon = Daemon::start(&[&format!("observe={path}")]);
-    daemon.say("mark one");
-    daemon.say("mark two");
-    daemon.say("exit 0");
+    daemon.send("mark one");
+    daemon.send("mark two");
+    daemon.send("exit 0");
     assert!(daemon.wait().success());
     let text = fs::read_to_string(&path).expect("the file");
-    let seen: Vec<sansio::observe::Observation> =
+    let observations: Vec<sansio::observe::Observation> =
         text.lines().map(|line| line.parse().expect("an observation")).collect();
-    assert_eq!(seen.len(), 2);
-    assert_eq!(seen[1].node, sansio::observe::Node(1));
-    assert_eq!(seen[1].event, sansio::observe::Event::Mark { text: "mark two".into() });
-    assert!(seen[0].at <= seen[1].at && seen[0].at > 1_700_000_000_000_000_000);
+    assert_eq!(observations.len(), 2);
+    assert_eq!(observations[1].node, sansio::observe::Node(1));
+    assert_eq!(observations[1].event, sansio::observe::Event::Mark { text: "mark two".into() });
+    assert!(
+        observations[0].at <= observations[1].at && observations[0].at > 1_700_000_000_000_000_000
+    );
 }
 
-/// So that the daemon's own end shows what its standard error had.
+/// The queued lines are flushed to stderr before the daemon exits.
 #[test]
 fn the_last_lines_come_out() {
     let mut command = command(&["stderr=info"]);
     command.stderr(Stdio::piped());
     let mut daemon = Daemon::from(command);
-    daemon.say("log 100");
-    daemon.say("exit 4");
+    daemon.send("log 100");
+    daemon.send("exit 4");
     let mut text = String::new();
     daemon.take_stderr().read_to_string(&mut text).expect("text");
     assert_eq!(daemon.wait().code(), Some(4));
@@ -166,8 +168,8 @@ fn a_line_has_the_whole_host_name_and_a_child_s_error_output() {
     let scratch = Scratch::new();
     let path = scratch.at("log");
     let daemon = Daemon::start(&[&format!("file={path}")]);
-    daemon.ask("spawn 1 9999 9 - /bin/cat /no/such");
-    let line = until("the child's error output is logged", || {
+    daemon.request("spawn 1 9999 9 - /bin/cat /no/such");
+    let line = wait_for("the child's error output is logged", || {
         let text = fs::read_to_string(&path).ok()?;
         text.lines().find(|line| line.contains("/no/such")).map(str::to_owned)
     });
@@ -192,10 +194,10 @@ fn a_running_daemon_follows_a_change_of_time_zone() {
     let daemon = Daemon::from(command);
     for (zone, offset_min) in [("UTC", 0), ("Asia/Kolkata", 330), ("Asia/Tokyo", 540)] {
         set_zone(zone);
-        until(&format!("a line has the time of {zone}"), || {
+        wait_for(&format!("a line has the time of {zone}"), || {
             fs::write(&log, "").expect("truncated");
-            daemon.say("log 1");
-            let text = until("a line", || {
+            daemon.send("log 1");
+            let text = wait_for("a line", || {
                 fs::read_to_string(&log).ok().filter(|text| text.contains("line 0"))
             });
             let utc_s = SystemTime::now().duration_since(UNIX_EPOCH).expect("a time").as_secs();

@@ -1,4 +1,4 @@
-//! Bad keys, bad frames and too many connections, beside a session that must keep working.
+//! Bad keys, bad frames and too many connections, while another session must keep working.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -7,37 +7,37 @@ use super::*;
 
 fn plain_socket(server: &Node) -> TcpStream {
     let socket = TcpStream::connect(("127.0.0.1", server.port.number)).unwrap();
-    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    socket.set_read_timeout(Some(TIMEOUT)).unwrap();
     socket
 }
 
 #[test]
 fn key_problems_name_the_file_and_the_peer_and_need_no_restart() {
     let (server, client) = (Node::new(b"", &[]).listen(Security::Psk), Node::new(b"", &[]));
-    let (port, ours, theirs) =
+    let (port, client_key, server_key) =
         (server.port.number, client.scratch.at("key"), server.scratch.at("key"));
     let dial = |conn| client.dial(conn, port, Security::Psk);
-    assert_has(&dial(1), &["dial-failed 1 Key", &ours, "empty", "127.0.0.1"]);
-    std::fs::remove_file(&ours).unwrap();
-    assert_has(&dial(2), &["dial-failed 2 Key", &ours, "No such file", "127.0.0.1"]);
+    assert_has(&dial(1), &["dial-failed 1 Key", &client_key, "empty", "127.0.0.1"]);
+    std::fs::remove_file(&client_key).unwrap();
+    assert_has(&dial(2), &["dial-failed 2 Key", &client_key, "No such file", "127.0.0.1"]);
 
-    std::fs::write(&ours, KEY).unwrap();
+    std::fs::write(&client_key, KEY).unwrap();
     assert_has(&dial(3), &["dial-failed 3"]);
-    server.await_log(&["Rejected the connection from 127.0.0.1", &theirs, "empty"]);
+    server.await_log(&["Rejected the connection from 127.0.0.1", &server_key, "empty"]);
 
-    std::fs::write(&theirs, &KEY[..5]).unwrap();
-    assert_has(&dial(4), &["dial-failed 4 Rejected", &ours, "4096 bytes", "127.0.0.1"]);
-    server.await_log(&["Rejected the connection from 127.0.0.1", &theirs, "(5 bytes)"]);
-    server.await_log(&["has only 5 bytes", &theirs, "127.0.0.1"]);
+    std::fs::write(&server_key, &KEY[..5]).unwrap();
+    assert_has(&dial(4), &["dial-failed 4 Rejected", &client_key, "4096 bytes", "127.0.0.1"]);
+    server.await_log(&["Rejected the connection from 127.0.0.1", &server_key, "(5 bytes)"]);
+    server.await_log(&["has only 5 bytes", &server_key, "127.0.0.1"]);
 
-    std::fs::write(&theirs, KEY).unwrap();
+    std::fs::write(&server_key, KEY).unwrap();
     assert_eq!(dial(5), "dialed 5");
 }
 
 #[test]
 fn invalid_priorities_fail_the_listener() {
     let node = Node::new(KEY, &["priorities=BOGUS"]);
-    let answer = node.daemon.ask(&format!("listen 1 {} Psk 127.0.0.1", node.port.number));
+    let answer = node.daemon.request(&format!("listen 1 {} Psk 127.0.0.1", node.port.number));
     assert_has(&answer, &["listen-failed 1", "BOGUS", "PCMK_tls_priorities"]);
 }
 
@@ -58,7 +58,7 @@ fn a_bad_frame_ends_only_its_own_stream() {
             server.assert_works(&mut good, &good_conn);
             drop(socket);
         }
-        assert_has(&server.daemon.hear(), &[&format!("closed {conn}"), reason]);
+        assert_has(&server.daemon.receive(), &[&format!("closed {conn}"), reason]);
         server.assert_works(&mut good, &good_conn);
     }
 }
@@ -94,7 +94,7 @@ fn surplus_streams_that_have_not_logged_in_are_evicted() {
     server.assert_works(&mut good, &conn);
     let idle: Vec<_> = (0..128).map(|_| (plain_socket(&server), server.incoming())).collect();
     let _surplus = plain_socket(&server);
-    assert_has(&server.daemon.hear(), &[&format!("closed {}", idle[0].1), "not logged in"]);
+    assert_has(&server.daemon.receive(), &[&format!("closed {}", idle[0].1), "not logged in"]);
     server.incoming();
     assert_eq!((&idle[0].0).read(&mut [0]).unwrap(), 0);
     server.assert_works(&mut good, &conn);

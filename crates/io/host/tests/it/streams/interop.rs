@@ -37,8 +37,8 @@ fn gnutls_cli_talks_to_a_listener() {
         let mut tool = Tool::start("gnutls-cli", &[&values[..], &options].concat());
         let conn = server.incoming();
         tool.0.stdin.as_mut().unwrap().write_all(frame).unwrap();
-        assert_eq!(server.daemon.hear(), format!("frame {conn} Event 7 15"));
-        server.daemon.say(&format!("event {conn} 1 3"));
+        assert_eq!(server.daemon.receive(), format!("frame {conn} Event 7 15"));
+        server.daemon.send(&format!("event {conn} 1 3"));
         let mut received = [0; 44];
         tool.0.stdout.as_mut().unwrap().read_exact(&mut received).unwrap();
         assert_eq!(&received[40..], b"bbb\0");

@@ -8,7 +8,7 @@ use std::net::{SocketAddr, TcpListener};
 use socket2::{Domain, Socket, Type};
 use tls::{Client, Security, Settings};
 
-use crate::daemon::{Daemon, PATIENCE, Scratch, until};
+use crate::daemon::{Daemon, Scratch, TIMEOUT, wait_for};
 
 /// A port that stays reserved, but that a listener with SO_REUSEADDR can take.
 struct Port {
@@ -46,17 +46,17 @@ impl Node {
 
     fn listen(self, security: Security) -> Self {
         let command = format!("listen 1 {} {security:?} 127.0.0.1", self.port.number);
-        assert_eq!(self.daemon.ask(&command), "listening 1");
+        assert_eq!(self.daemon.request(&command), "listening 1");
         self
     }
 
     fn dial(&self, conn: u16, port: u16, security: Security) -> String {
-        self.daemon.ask(&format!("dial {conn} {port} {security:?} 127.0.0.1 30000"))
+        self.daemon.request(&format!("dial {conn} {port} {security:?} 127.0.0.1 30000"))
     }
 
     /// Waits for an incoming stream and returns its number.
     fn incoming(&self) -> String {
-        let line = self.daemon.hear();
+        let line = self.daemon.receive();
         let conn = line.strip_prefix("incoming ").and_then(|rest| rest.strip_suffix(" 127.0.0.1"));
         conn.unwrap_or_else(|| panic!("{line}")).to_owned()
     }
@@ -64,18 +64,18 @@ impl Node {
     fn connect(&self, security: Security) -> Client {
         let settings =
             Settings { key_files: vec![self.scratch.at("key").into()], ..Settings::default() };
-        Client::connect("127.0.0.1", self.port.number, security, &settings, PATIENCE).unwrap()
+        Client::connect("127.0.0.1", self.port.number, security, &settings, TIMEOUT).unwrap()
     }
 
     fn assert_works(&self, client: &mut Client, conn: &str) {
-        client.send(b"<ping/>", PATIENCE).unwrap();
-        let line = self.daemon.hear();
+        client.send(b"<ping/>", TIMEOUT).unwrap();
+        let line = self.daemon.receive();
         assert!(
             line.starts_with(&format!("frame {conn} Event ")) && line.ends_with(" 7"),
             "{line}"
         );
-        self.daemon.say(&format!("event {conn} 1 3"));
-        assert_eq!(client.receive(Some(PATIENCE)).unwrap().unwrap(), b"bbb");
+        self.daemon.send(&format!("event {conn} 1 3"));
+        assert_eq!(client.receive(Some(TIMEOUT)).unwrap().unwrap(), b"bbb");
     }
 
     fn log(&self) -> String {
@@ -84,7 +84,7 @@ impl Node {
 
     fn await_log(&self, parts: &[&str]) {
         let matches = |line: &str| parts.iter().all(|part| line.contains(part));
-        until(parts[0], || self.log().lines().any(matches).then_some(()));
+        wait_for(parts[0], || self.log().lines().any(matches).then_some(()));
     }
 }
 
@@ -113,15 +113,15 @@ fn daemons_exchange_frames_in_both_directions() {
         let client = Node::new(&KEY[..key_size], &[argument]);
         assert_eq!(client.dial(1, server.port.number, security), "dialed 1");
         let conn = server.incoming();
-        server.daemon.say(&format!("event {conn} 5 3000000"));
-        assert_eq!(client.daemon.hear(), "frame 1 Event 5 3000000");
-        client.daemon.say("event 1 6 3000000");
-        assert_eq!(server.daemon.hear(), format!("frame {conn} Event 6 3000000"));
-        client.daemon.say("event 1 7 3000");
-        client.daemon.say("close 1");
-        assert_eq!(server.daemon.hear(), format!("frame {conn} Event 7 3000"));
-        assert_has(&server.daemon.hear(), &["closed", "127.0.0.1", "the peer closed"]);
-        assert_eq!(client.daemon.ask("nothing else"), "nothing else");
+        server.daemon.send(&format!("event {conn} 5 3000000"));
+        assert_eq!(client.daemon.receive(), "frame 1 Event 5 3000000");
+        client.daemon.send("event 1 6 3000000");
+        assert_eq!(server.daemon.receive(), format!("frame {conn} Event 6 3000000"));
+        client.daemon.send("event 1 7 3000");
+        client.daemon.send("close 1");
+        assert_eq!(server.daemon.receive(), format!("frame {conn} Event 7 3000"));
+        assert_has(&server.daemon.receive(), &["closed", "127.0.0.1", "the peer closed"]);
+        assert_eq!(client.daemon.request("nothing else"), "nothing else");
     }
 }
 
@@ -141,16 +141,16 @@ fn a_dialed_stream_leaves_nothing_to_retransmit() {
             "nft add table inet t; nft add chain inet t c '{ type filter hook input priority 0; }'",
         );
         run("nft add rule inet t c meta l4proto tcp drop");
-        client.daemon.say("event 1 6 3000");
+        client.daemon.send("event 1 6 3000");
         let dialed = format!("ss -Htn state all dport = :{}", server.port.number);
         let unacknowledged = || run(&dialed).split_whitespace().nth(2)?.parse::<u32>().ok();
-        until("the frame is sent", || unacknowledged().filter(|bytes| *bytes > 3000));
+        wait_for("the frame is sent", || unacknowledged().filter(|bytes| *bytes > 3000));
         if is_killed {
             client.daemon.signal(nix::sys::signal::Signal::SIGKILL);
         } else {
-            client.daemon.say("close 1");
+            client.daemon.send("close 1");
         }
-        until("the socket is gone", || (!run(&dialed).contains("ESTAB")).then_some(()));
+        wait_for("the socket is gone", || (!run(&dialed).contains("ESTAB")).then_some(()));
         assert_eq!(run(&dialed), "");
     }
 }
@@ -167,18 +167,18 @@ fn the_library_is_mapped_only_when_it_is_needed() {
 fn the_default_listener_takes_both_families_until_it_stops() {
     enter_private_network();
     let (server, client) = (Node::new(KEY, &[]), Node::new(KEY, &[]));
-    assert_eq!(server.daemon.ask("listen 1 3121 Psk"), "listening 1");
-    assert_has(&server.daemon.ask("listen 2 3121 Psk"), &["listen-failed 2", "3121", "in use"]);
+    assert_eq!(server.daemon.request("listen 1 3121 Psk"), "listening 1");
+    assert_has(&server.daemon.request("listen 2 3121 Psk"), &["listen-failed 2", "3121", "in use"]);
     for (conn, host) in [(1, "::1"), (2, "127.0.0.1")] {
-        let answer = client.daemon.ask(&format!("dial {conn} 3121 Psk {host} 30000"));
+        let answer = client.daemon.request(&format!("dial {conn} 3121 Psk {host} 30000"));
         assert_eq!(answer, format!("dialed {conn}"));
-        assert!(server.daemon.hear().ends_with(&format!(" {host}")));
+        assert!(server.daemon.receive().ends_with(&format!(" {host}")));
     }
-    server.daemon.say("unlisten 1");
-    assert_eq!(server.daemon.ask("listen 3 3121 Psk localhost"), "listening 3");
-    client.daemon.say("event 1 4 10");
-    assert_has(&server.daemon.hear(), &["frame", "Event 4 10"]);
-    assert_eq!(client.daemon.ask("dial 3 3121 Psk localhost 30000"), "dialed 3");
+    server.daemon.send("unlisten 1");
+    assert_eq!(server.daemon.request("listen 3 3121 Psk localhost"), "listening 3");
+    client.daemon.send("event 1 4 10");
+    assert_has(&server.daemon.receive(), &["frame", "Event 4 10"]);
+    assert_eq!(client.daemon.request("dial 3 3121 Psk localhost 30000"), "dialed 3");
 }
 
 #[test]
@@ -188,12 +188,12 @@ fn a_dial_is_refused_times_out_or_is_cancelled() {
     assert_has(&refused, &["dial-failed 1 Unreachable", "127.0.0.1 port", "refused"]);
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = silent.local_addr().unwrap().port();
-    client.daemon.say(&format!("dial 2 {port} Psk 127.0.0.1 30000"));
+    client.daemon.send(&format!("dial 2 {port} Psk 127.0.0.1 30000"));
     let (mut socket, _) = silent.accept().unwrap();
-    client.daemon.say("close 2");
+    client.daemon.send("close 2");
     let end = std::io::copy(&mut socket, &mut std::io::sink());
     assert_eq!(end.unwrap_err().kind(), std::io::ErrorKind::ConnectionReset);
-    let late = client.daemon.ask(&format!("dial 3 {port} Psk 127.0.0.1 200"));
+    let late = client.daemon.request(&format!("dial 3 {port} Psk 127.0.0.1 200"));
     assert_has(&late, &["dial-failed 3 Unreachable", "timed out"]);
 }
 
@@ -201,13 +201,19 @@ fn a_dial_is_refused_times_out_or_is_cancelled() {
 fn a_slow_reader_blocks_its_stream_and_a_dead_one_loses_it() {
     let server = Node::new(KEY, &[]).listen(Security::Psk);
     let (mut client, conn) = (server.connect(Security::Psk), server.incoming());
-    assert_eq!(server.daemon.ask(&format!("events {conn} 30 1000000")), format!("blocked {conn}"));
+    assert_eq!(
+        server.daemon.request(&format!("events {conn} 30 1000000")),
+        format!("blocked {conn}")
+    );
     for _ in 0..30 {
-        assert_eq!(client.receive(Some(PATIENCE)).unwrap().unwrap().len(), 1_000_000);
+        assert_eq!(client.receive(Some(TIMEOUT)).unwrap().unwrap().len(), 1_000_000);
     }
-    assert_eq!(server.daemon.hear(), format!("writable {conn}"));
+    assert_eq!(server.daemon.receive(), format!("writable {conn}"));
     assert!(client.receive(Some(std::time::Duration::ZERO)).unwrap().is_none());
-    assert_has(&server.daemon.ask(&format!("events {conn} 60 1000000")), &["closed", "is full"]);
+    assert_has(
+        &server.daemon.request(&format!("events {conn} 60 1000000")),
+        &["closed", "is full"],
+    );
 }
 
 #[test]
@@ -215,11 +221,11 @@ fn queued_frames_are_sent_before_the_daemon_exits() {
     let server = Node::new(KEY, &[]).listen(Security::Psk);
     let (mut client, conn) = (server.connect(Security::Psk), server.incoming());
     server.daemon.stop();
-    server.daemon.say(&format!("event {conn} 1 3"));
-    server.daemon.say("exit 0");
+    server.daemon.send(&format!("event {conn} 1 3"));
+    server.daemon.send("exit 0");
     server.daemon.signal(nix::sys::signal::Signal::SIGCONT);
-    assert_eq!(client.receive(Some(PATIENCE)).unwrap().unwrap(), b"bbb");
-    assert!(matches!(client.receive(Some(PATIENCE)), Err(tls::Error::Closed)));
+    assert_eq!(client.receive(Some(TIMEOUT)).unwrap().unwrap(), b"bbb");
+    assert!(matches!(client.receive(Some(TIMEOUT)), Err(tls::Error::Closed)));
 }
 
 #[test]
@@ -230,8 +236,8 @@ fn hundreds_of_streams_are_cheap() {
     let before = resident_kib();
     for conn in 1..=400 {
         assert_eq!(client.dial(conn, server.port.number, Security::Psk), format!("dialed {conn}"));
-        server.daemon.say(&format!("event {} 1 50000", server.incoming()));
-        assert_eq!(client.daemon.hear(), format!("frame {conn} Event 1 50000"));
+        server.daemon.send(&format!("event {} 1 50000", server.incoming()));
+        assert_eq!(client.daemon.receive(), format!("frame {conn} Event 1 50000"));
     }
     let each_kib = (resident_kib() - before) / 400;
     assert!(each_kib < 48, "{each_kib} KiB for each stream");

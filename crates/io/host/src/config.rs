@@ -1,0 +1,168 @@
+//! The settings of a daemon's process, as opposed to those of its core.
+
+use std::net::UdpSocket;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use sansio::edge::Level;
+
+use crate::framing::Framing;
+use crate::ipc::{RequestFilter, Service};
+use crate::log::{self, Logs, SinkConfig};
+use crate::net::{BindLink, Network};
+use crate::privileges::Privileges;
+use crate::protection::Protection;
+use crate::realtime::Realtime;
+use crate::streams::StreamSettings;
+use crate::units::Units;
+use crate::{BoxError, child};
+
+/// Everything that [`crate::run`] needs besides the core.
+pub struct Config {
+    /// The daemon's name in logs and recordings.
+    pub daemon: String,
+    /// The daemon's version. Recordings append the build ID.
+    pub version: String,
+    /// The node ID, or 0 if the daemon has none.
+    pub node: u32,
+    pub logs: Vec<SinkConfig>,
+    #[deprecated = "later:log_form=log_format"]
+    pub log_form: log::Form,
+    /// Answers `Output::ReadConfig`. It runs off the event loop.
+    pub read_config: Option<ReadConfig>,
+    /// Executes `Output::SetLogs`. It runs on the event loop and must not block;
+    /// [`Logs::configure`] does not.
+    pub set_logs: Option<SetLogs>,
+    #[deprecated = "later:exits=exit_codes"]
+    pub exits: Exits,
+    /// The table that `Output::Allow` changes. The access rules of the services share it.
+    pub allowed: qb_ipc::UidGidTable,
+    /// Runs off the event loop at SIGHUP.
+    pub on_reload: Option<OnReload>,
+    /// The file to which `Output::Observe` appends.
+    pub observations: Option<PathBuf>,
+    pub recorder: Option<recorder::Config>,
+    /// The daemon locks this file, which prevents a second instance.
+    pub pid_file: Option<PathBuf>,
+    pub privileges: Option<Privileges>,
+    pub realtime: Realtime,
+    /// The directory of `Output::Persist` and `Output::Files`. It must exist at startup.
+    #[deprecated = "later:state_folder=state_dir"]
+    pub state_folder: Option<PathBuf>,
+    /// The directory of `Output::Files` on `Lane::RUNTIME`. It need not exist.
+    #[deprecated = "later:runtime_folder=runtime_dir"]
+    pub runtime_folder: Option<PathBuf>,
+    /// The mode of the files that `Output::Persist` creates.
+    pub state_mode: u32,
+    pub children: child::Limits,
+    /// The file that lists the children which the next run must kill if this one is killed. It
+    /// belongs on a file system that a reboot empties. The children that it lists at startup are
+    /// killed before any client is served.
+    #[deprecated = "later:leftovers=child_registry"]
+    pub leftovers: Option<PathBuf>,
+    /// Splits and joins large messages on local connections.
+    pub framing: Option<Box<dyn Framing>>,
+    /// Answers `Output::Unit`.
+    pub units: Option<Units>,
+    /// Whether this daemon supervises others and must not exit before them. A repeated SIGTERM is
+    /// then ignored instead of forcing an exit, and SIGQUIT requests a node panic.
+    #[deprecated = "later:supervises=is_supervisor"]
+    pub supervises: bool,
+    /// Whether the core receives [`sansio::edge::Input::ClientName`] for each client. Reading the
+    /// name takes longer than many requests do.
+    #[deprecated = "later:names_clients=report_client_names"]
+    pub names_clients: bool,
+    /// The bound socket of each link. The caller binds them, because that may need privileges which
+    /// the daemon then drops.
+    pub links: Vec<UdpSocket>,
+    /// Encrypts and authenticates the datagrams. With `None`, they are sent in clear text.
+    pub protection: Option<Box<dyn Protection>>,
+    /// Replaces `links` for a daemon that keeps running while its network is down.
+    pub network: Option<Network>,
+    /// Creates the socket for [`sansio::edge::NetworkCommand::Bind`].
+    pub bind_link: Option<BindLink>,
+    /// The local IPC services to offer.
+    pub services: Vec<Service>,
+    /// Sees the requests to those services before the core does.
+    pub request_filter: Option<Box<dyn RequestFilter>>,
+    /// The options for `Output::Connect`.
+    pub connect: qb_ipc::ConnectOptions,
+    /// The key, algorithms and socket options for `Dial` and `Listen`.
+    pub streams: StreamSettings,
+}
+
+/// Updates the log levels from the configuration at SIGHUP.
+pub type OnReload = Arc<dyn Fn(&Logs) + Send + Sync>;
+
+/// Reads the configuration, resolves the names in it, and encodes the result for the core. It may
+/// also change log levels.
+pub type ReadConfig = Arc<dyn Fn(&Logs) -> Result<Vec<u8>, BoxError> + Send + Sync>;
+
+/// Applies the logging settings that the core has encoded.
+pub type SetLogs = Arc<dyn Fn(&Logs, &[u8]) -> Result<(), BoxError> + Send + Sync>;
+
+/// The exit statuses of a daemon that fails to start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Exits=StartupExitCodes"]
+pub struct Exits {
+    /// Any cause other than those below. Service managers take 1 to mean "not started".
+    pub cannot_start: u8,
+    /// Another instance holds the pid file.
+    #[deprecated = "later:running=already_running"]
+    pub running: u8,
+    /// The pid file cannot be used for another reason.
+    pub pid_file: u8,
+    /// The network is up, but its sockets cannot be bound.
+    pub network: u8,
+}
+
+impl Default for Exits {
+    fn default() -> Self {
+        Self { cannot_start: 1, running: 1, pid_file: 1, network: 1 }
+    }
+}
+
+/// The default limit for a message on the connections that the core opens.
+const MAX_MESSAGE_BYTES: u32 = 1 << 20;
+
+impl Config {
+    /// A daemon that logs notices to stderr and has no other facility.
+    pub fn new(daemon: &str) -> Self {
+        let notices = Some(Level::Notice);
+        let stderr = SinkConfig::new("stderr", log::Target::Stderr, notices);
+        Self {
+            daemon: daemon.into(),
+            version: env!("CARGO_PKG_VERSION").into(),
+            node: 0,
+            logs: vec![stderr],
+            log_form: log::Form::default(),
+            read_config: None,
+            set_logs: None,
+            exits: Exits::default(),
+            allowed: qb_ipc::UidGidTable::default(),
+            on_reload: None,
+            observations: None,
+            recorder: None,
+            pid_file: None,
+            privileges: None,
+            realtime: Realtime::default(),
+            state_folder: None,
+            runtime_folder: None,
+            state_mode: 0o600,
+            children: child::Limits::default(),
+            leftovers: None,
+            framing: None,
+            units: None,
+            supervises: false,
+            names_clients: false,
+            links: Vec::new(),
+            protection: None,
+            network: None,
+            bind_link: None,
+            services: Vec::new(),
+            request_filter: None,
+            connect: qb_ipc::ConnectOptions::new(MAX_MESSAGE_BYTES),
+            streams: StreamSettings::default(),
+        }
+    }
+}
