@@ -2,6 +2,7 @@
 //!
 //! [`Machine`] answers from the recording during a replay, and never queries this machine.
 
+use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,8 +42,8 @@ pub(crate) const CORES: [(&str, Play); 11] = [
     ("mini-keeper", |replay| replay.play(mini_keeper)),
 ];
 
-fn corosync(now: Now, setup: &[u8]) -> Result<Membership, String> {
-    Membership::new(now, membership::Setup::decode(setup).map_err(|why| why.to_string())?)
+fn corosync(now: Now, setup: &[u8]) -> Result<Membership, Box<dyn Error>> {
+    Ok(Membership::new(now, membership::Setup::decode(setup)?)?)
 }
 
 fn pacemakerd(now: Now, setup: &[u8]) -> Result<Supervisor, SetupError> {

@@ -1,7 +1,8 @@
-//! Reads flight recordings: prints them, merges those of several nodes into one
-//! timeline, and drives the same core again.
+//! `systole-replay` prints flight recordings, merges those of several nodes into one timeline, and
+//! replays them on the daemon's core.
 
 mod cores;
+mod error;
 mod failover;
 mod play;
 mod print;
@@ -11,7 +12,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use cli_help::{Arg, Error, Opt, Reader, ValueExt};
+use cli_help::{Arg, Opt, Reader, ValueExt};
+
+use crate::error::Error;
 
 const USAGE: &str = "\
 Usage: systole-replay print RECORDING...
@@ -51,18 +54,19 @@ const RUN: &[Opt] = &[
 
 const GENERAL: &[Opt] = &[Opt::new("help", 'h', "Print this help and exit")];
 
-const COMMANDS: &str = "print, timeline, failover or run";
-
-/// What the exit status says.
+/// The result of a command, which determines the exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Verdict {
+    /// Success. For a replay, all outputs matched the recording.
     Same,
+    /// Part of a recording could not be read or replayed.
     Incomplete,
+    /// A replay differed from the recording.
     Different,
 }
 
 fn main() -> ExitCode {
-    match parse(std::env::args_os()).and_then(|command| Ok(command.run()?)) {
+    match parse(std::env::args_os()).and_then(Command::run) {
         Ok(Verdict::Same) => ExitCode::SUCCESS,
         Ok(Verdict::Different) => ExitCode::from(1),
         Ok(Verdict::Incomplete) => ExitCode::from(2),
@@ -82,7 +86,7 @@ enum Command {
 }
 
 impl Command {
-    fn run(self) -> Result<Verdict, String> {
+    fn run(self) -> Result<Verdict, Error> {
         match self {
             Self::Help => {
                 print!("{}", help());
@@ -108,11 +112,11 @@ fn help() -> String {
 
 fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
     let mut reader = Reader::new(&[FAILOVER, RUN, GENERAL], arguments);
-    let (mut words, mut core, mut from, mut quiet) = (Vec::new(), None, None, false);
+    let (mut operands, mut core, mut from, mut quiet) = (Vec::new(), None, None, false);
     let mut records = Vec::new();
     while let Some(argument) = reader.next_argument()? {
         match argument {
-            Arg::Operand(word) => words.push(word),
+            Arg::Operand(operand) => operands.push(operand),
             Arg::Option(opt, value) => match (opt.long, value) {
                 ("core", Some(name)) => core = Some(name.string()?),
                 ("from", Some(segment)) => from = Some(segment.parse()?),
@@ -122,21 +126,20 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error
             },
         }
     }
-    let mut words = words.into_iter();
-    let verb =
-        words.next().ok_or_else(|| format!("a command is required: {COMMANDS}"))?.string()?;
-    let mut paths: Vec<PathBuf> = words.map(PathBuf::from).collect();
+    let mut operands = operands.into_iter();
+    let verb = operands.next().ok_or(Error::MissingCommand)?.string()?;
+    let mut paths: Vec<PathBuf> = operands.map(PathBuf::from).collect();
     if verb == "failover" {
         return Ok(Command::Failover { logs: paths, records });
     }
     if paths.is_empty() {
-        return Err("a recording is required (see systole-replay --help)".into());
+        return Err(Error::MissingRecording);
     }
     match verb.as_str() {
         "print" => Ok(Command::Print(paths)),
         "timeline" => Ok(Command::Timeline(paths)),
-        "run" if paths.len() > 1 => Err("run takes only one recording".into()),
+        "run" if paths.len() > 1 => Err(Error::SeveralRecordings),
         "run" => Ok(Command::Run { core, from, quiet, path: paths.remove(0) }),
-        other => Err(format!("unknown command \"{other}\": use {COMMANDS}").into()),
+        other => Err(Error::UnknownCommand(other.into())),
     }
 }

@@ -1,6 +1,6 @@
-//! Driving a core with its recording.
+//! Replays a recording on one core, and prints the progress and a summary.
 
-use std::fmt::Display;
+use std::error::Error;
 use std::path::PathBuf;
 
 use recorder::replay::{Report, Step, describe, replay, show_time};
@@ -8,7 +8,7 @@ use sansio::edge::{Daemon, Output};
 use sansio::{Job, Now};
 
 use crate::Verdict;
-use crate::print::Out;
+use crate::print::Printer;
 
 /// The segments to replay, and how much to print.
 pub(crate) struct Replay {
@@ -17,16 +17,16 @@ pub(crate) struct Replay {
 }
 
 impl Replay {
-    /// Replays the segments on the core that `make` builds from the recorded setup.
-    pub(crate) fn play<D: Daemon, E: Display>(
+    /// Replays the segments on the core that `build` builds from the recorded setup.
+    pub(crate) fn play<D: Daemon, E: Into<Box<dyn Error>>>(
         &self,
-        make: fn(Now, &[u8]) -> Result<D, E>,
+        build: fn(Now, &[u8]) -> Result<D, E>,
     ) -> Verdict {
-        let mut out = Out::new();
-        // A core that panics is part of what is shown; its backtrace is not.
+        let mut out = Printer::new();
+        // A panic of the core is a result of the replay, so print it without a backtrace.
         std::panic::set_hook(Box::new(|panic| eprintln!("systole-replay: {panic}")));
-        let make = |now, setup: &[u8]| make(now, setup).map_err(|why| why.to_string());
-        let report = replay(&self.files, make, |step| match step {
+        let build = |now, setup: &[u8]| build(now, setup).map_err(Into::into);
+        let report = replay(&self.files, build, |step| match step {
             Step::Note(text) => out.line(&format!("!! {text}")),
             _ if self.quiet => {}
             Step::Record(entry) => out.line(&format!("{} {}", show_time(entry), describe(entry))),

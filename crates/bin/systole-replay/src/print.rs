@@ -1,4 +1,4 @@
-//! Recordings as text.
+//! The commands `print` and `timeline`.
 
 use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
@@ -10,10 +10,10 @@ use crate::Verdict;
 
 /// Prints every record of every segment.
 pub(crate) fn print(paths: &[PathBuf]) -> Verdict {
-    let mut out = Out::new();
+    let mut out = Printer::new();
     let verdict = for_each_segment(paths, |segment| {
         out.line(&format!("== {}", segment.path.display()));
-        out.line(&format!("== {}", about(&segment.header)));
+        out.line(&format!("== {}", describe_header(&segment.header)));
         for entry in &segment.entries {
             out.line(&format!("{} {}", show_time(entry), describe(entry)));
         }
@@ -21,7 +21,7 @@ pub(crate) fn print(paths: &[PathBuf]) -> Verdict {
     out.end(verdict)
 }
 
-fn about(header: &Header) -> String {
+fn describe_header(header: &Header) -> String {
     let Header { daemon, version, host, node, pid, segment, .. } = header;
     let start = match (segment, header.has_snapshot, header.after_loss) {
         (0, ..) => "from process start",
@@ -35,15 +35,15 @@ fn about(header: &Header) -> String {
 
 /// Prints the records of all recordings in the order of their wall clocks.
 pub(crate) fn timeline(paths: &[PathBuf]) -> Verdict {
-    let (lines, verdict) = merged(paths);
-    let mut out = Out::new();
+    let (lines, verdict) = timeline_lines(paths);
+    let mut out = Printer::new();
     lines.iter().for_each(|text| out.line(text));
     out.end(verdict)
 }
 
-/// The records of all recordings, a line each, in the order of their wall clocks:
-/// those of one recording stay in their order also where its clock was set back.
-pub(crate) fn merged(paths: &[PathBuf]) -> (Vec<String>, Verdict) {
+/// One line for each record of all recordings, sorted by wall-clock time. The records of a segment
+/// keep their order even if its clock was set back.
+pub(crate) fn timeline_lines(paths: &[PathBuf]) -> (Vec<String>, Verdict) {
     let mut lines: Vec<(i64, String)> = Vec::new();
     let verdict = for_each_segment(paths, |segment| {
         let Header { daemon, node, .. } = &segment.header;
@@ -71,47 +71,47 @@ fn wall(entry: &Kind) -> Option<i64> {
     at.map(|at| at.wall)
 }
 
-/// What cannot be read is said on standard error, and the rest goes on.
-fn for_each_segment(paths: &[PathBuf], mut use_it: impl FnMut(&Segment)) -> Verdict {
+/// Calls `visit` for each readable segment. Errors go to stderr and do not stop the iteration.
+fn for_each_segment(paths: &[PathBuf], mut visit: impl FnMut(&Segment)) -> Verdict {
     let mut verdict = Verdict::Same;
-    let mut complain = |path: &PathBuf, why: &dyn std::fmt::Display| {
+    let mut report_error = |path: &PathBuf, why: &dyn std::fmt::Display| {
         eprintln!("systole-replay: {}: {why}", path.display());
         verdict = Verdict::Incomplete;
     };
     for path in paths {
         let files = match segments(path) {
             Ok(files) if files.is_empty() => {
-                complain(path, &"the directory contains no recording");
+                report_error(path, &"the directory contains no recording");
                 continue;
             }
             Ok(files) => files,
             Err(error) => {
-                complain(path, &error);
+                report_error(path, &error);
                 continue;
             }
         };
         for file in files {
             match read(&file) {
                 Ok(segment) => {
-                    use_it(&segment);
+                    visit(&segment);
                     if let Some(damage) = &segment.damage {
-                        complain(&file, damage);
+                        report_error(&file, damage);
                     }
                 }
-                Err(why) => complain(&file, &why),
+                Err(why) => report_error(&file, &why),
             }
         }
     }
     verdict
 }
 
-/// Standard output, until its reader has had enough.
-pub(crate) struct Out {
+/// Buffered stdout. It discards all further output after an error, such as a closed pipe.
+pub(crate) struct Printer {
     writer: BufWriter<io::StdoutLock<'static>>,
     closed: bool,
 }
 
-impl Out {
+impl Printer {
     pub(crate) fn new() -> Self {
         Self { writer: BufWriter::new(io::stdout().lock()), closed: false }
     }

@@ -1,7 +1,7 @@
-//! Recordings of every release open whole; see `tests/fixtures`.
+//! The recordings of every release can still be read and replayed; see `tests/fixtures`.
 
-use recorder::replay::{replay, segments};
 use membership::{Membership, Setup};
+use recorder::replay::{replay, segments};
 use testkit::fixture;
 
 /// Each daemon, and the number of records that release d29b48d printed for its recording.
@@ -71,9 +71,7 @@ fn release_549456fe_replays_up_to_its_known_differences() {
 /// The outputs are not compared: a later core may answer the same inputs differently.
 #[test]
 fn every_input_of_version_1_reaches_the_membership_core() {
-    let make = |now, setup: &[u8]| {
-        Membership::new(now, Setup::decode(setup).map_err(|why| why.to_string())?)
-    };
+    let make = |now, setup: &[u8]| Ok(Membership::new(now, Setup::decode(setup)?)?);
     let report = replay(&segments(&fixture("v1/recordings/corosync")).unwrap(), make, |_| {});
     assert_eq!((report.inputs, report.deadlines), (20, 148));
     assert_eq!(report.missing, [""; 0]);

@@ -1,4 +1,4 @@
-//! The command against recordings made by hand.
+//! Runs the program on synthetic recordings.
 
 mod fixtures;
 
@@ -6,37 +6,31 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::atomic::{AtomicU32, Ordering};
 
-use recorder::format::{Deadline, End, Header, Input, Kind, MAGIC, Time, encode};
 use miniature::ring::{self, Ring};
+use recorder::format::{Deadline, End, Header, Input, Kind, MAGIC, Time, encode};
 use sansio::observe::Node;
 use sansio::{Core, Mono, Now, Wall};
 
-struct Recording(PathBuf);
+/// A temporary recording directory.
+struct Recording(tempfile::TempDir);
 
 impl Recording {
     fn new() -> Self {
-        static NEXT: AtomicU32 = AtomicU32::new(0);
-        let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let path = std::env::temp_dir().join(format!("replay-it-{}-{number}", std::process::id()));
-        fs::create_dir_all(&path).expect("a scratch folder");
-        Self(path)
+        Self(tempfile::tempdir().expect("a temporary directory"))
+    }
+
+    fn path(&self) -> &Path {
+        self.0.path()
     }
 
     /// Writes segment `number`.
     fn write(&self, number: u32, entries: Vec<Kind>) -> PathBuf {
         let mut bytes = MAGIC.to_vec();
         entries.into_iter().for_each(|entry| encode(entry, &mut bytes));
-        let path = self.0.join(format!("segment-{number:08}.flr"));
+        let path = self.path().join(format!("segment-{number:08}.flr"));
         fs::write(&path, bytes).expect("a segment");
         path
-    }
-}
-
-impl Drop for Recording {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 
@@ -45,7 +39,7 @@ fn time(ms: u64) -> Time {
     Time { mono: nanos, wall: 1_795_251_600_000_000_000 + nanos as i64, utc_offset_s: 0 }
 }
 
-/// A ring of one node on its own, as its recorder would begin.
+/// A new ring core with a single node, and the header that its recorder would write.
 fn header(node: u32) -> (Ring, Header) {
     let address = "127.0.0.1:7001".parse().expect("an address");
     let nodes = BTreeMap::from([(Node(node), address)]);
@@ -84,7 +78,7 @@ fn print_shows_every_record() {
     let entries =
         vec![Kind::Header(header(1).1), paused(1, 1000), Kind::Deadline(due), Kind::End(end)];
     recording.write(0, entries);
-    let (code, out, _) = run(&["print"], &recording.0);
+    let (code, out, _) = run(&["print"], recording.path());
     assert_eq!(code, Some(0));
     assert!(out.contains("mini-ring") && out.contains("from process start"), "{out}");
     assert!(out.contains("Nov 21 09:00:01.000 1.000s #1 paused 700 ms"), "{out}");
@@ -116,16 +110,16 @@ fn run_drives_the_core_and_finds_differences() {
     let first = ring.poll_timeout().expect("a beat is due");
     let due = Deadline { number: 1, at: Some(time(0)), due: first.0 };
     recording.write(0, vec![Kind::Header(header.clone()), Kind::Deadline(due)]);
-    let (code, out, _) = run(&["run", "--core", "mini-ring"], &recording.0);
-    // The first outputs of a ring are missing in this recording.
+    let (code, out, _) = run(&["run", "--core", "mini-ring"], recording.path());
+    // This recording lacks the ring's initial outputs.
     assert_eq!(code, Some(1), "{out}");
     assert!(out.contains("-> Observe(RingUp)") && out.contains("recording has 0"), "{out}");
     let wrong = Deadline { number: 1, at: Some(time(9)), due: time(9).mono };
     recording.write(0, vec![Kind::Header(header), Kind::Deadline(wrong)]);
-    assert_eq!(run(&["run", "--core", "mini-ring"], &recording.0).0, Some(1));
-    let (code, _, err) = run(&["run", "--core", "mini-king"], &recording.0);
+    assert_eq!(run(&["run", "--core", "mini-ring"], recording.path()).0, Some(1));
+    let (code, _, err) = run(&["run", "--core", "mini-king"], recording.path());
     assert_eq!((code, err.contains("mini-king")), (Some(64), true));
-    let (code, _, err) = run(&["run", "--core", "mini-ring", "--from", "9"], &recording.0);
+    let (code, _, err) = run(&["run", "--core", "mini-ring", "--from", "9"], recording.path());
     assert_eq!((code, err.contains("no such segment")), (Some(64), true));
 }
 
@@ -136,7 +130,7 @@ fn timeline_merges_by_wall_clock_and_keeps_each_recording_in_order() {
     let entries = vec![paused(1, 1000), paused(2, 3000), paused(3, 2000)];
     alpha.write(0, [vec![Kind::Header(header(1).1)], entries].concat());
     beta.write(0, vec![Kind::Header(header(2).1), paused(1, 2500), paused(2, 3500)]);
-    let (code, out, _) = run(&["timeline", alpha.0.to_str().expect("UTF-8")], &beta.0);
+    let (code, out, _) = run(&["timeline", alpha.path().to_str().expect("UTF-8")], beta.path());
     assert_eq!(code, Some(0));
     let order: Vec<&str> = out
         .lines()
