@@ -1,7 +1,6 @@
-//! The driver as a process: every test starts the test daemon of its own.
+//! Tests of the driver as a process. Each test starts its own test daemon.
 
 mod children;
-mod corpus;
 mod daemon;
 mod jobs;
 mod order;
