@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use crypto::envelope::Envelope;
 use crypto::{Authkey, Cipher, Hash};
-use datagram_guard::Gate;
+use datagram_guard::DatagramFilter;
 use sansio::Mono;
 use sansio::cluster::Node;
 
@@ -19,10 +19,10 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let key: Vec<u8> = (0..=255).collect();
     let key = Authkey::from_bytes(&key).expect("a key");
     let envelope = Envelope::new(&key, HASHES[choice % 5], CIPHERS[choice / 5 % 4]);
-    let datagram = if choice < 20 { rest.to_vec() } else { envelope.signed(rest) };
-    let mut gate = Gate::new(Node(1), IpAddr::from([10, 0, 0, 1]));
+    let datagram = if choice < 20 { rest.to_vec() } else { envelope.with_mac(rest) };
+    let mut filter = DatagramFilter::new(Node(1), IpAddr::from([10, 0, 0, 1]));
     for _ in 0..2 {
         let stamp = envelope.open(&datagram).map(|(stamp, _)| stamp);
-        let _ = gate.judge(Mono(1), IpAddr::from([10, 0, 0, 2]), stamp);
+        let _ = filter.check(Mono(1), IpAddr::from([10, 0, 0, 2]), stamp);
     }
 });

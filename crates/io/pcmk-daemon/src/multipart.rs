@@ -27,7 +27,7 @@ impl host::Framing for Multipart {
         }
     }
 
-    fn outgoing(&mut self, conn: Conn, message: Frame) -> Result<Vec<Frame>, String> {
+    fn outgoing(&mut self, conn: Conn, message: Frame) -> Result<Vec<Frame>, host::BoxError> {
         let Some(parts) = self.connections.get(&conn) else { return Ok(vec![message]) };
         let channel = message.channel;
         match parts.split(message, self.buffer) {
@@ -37,16 +37,16 @@ impl host::Framing for Multipart {
                 host::log::say("ipc", Level::Error, &format!("Dropped an event: {why}"));
                 Ok(Vec::new())
             }
-            Err(why) => Err(why.to_string()),
+            Err(why) => Err(why.to_string().into()),
         }
     }
 
-    fn incoming(&mut self, conn: Conn, frame: Frame) -> Result<Option<Frame>, String> {
+    fn incoming(&mut self, conn: Conn, frame: Frame) -> Result<Option<Frame>, host::BoxError> {
         let Some(parts) = self.connections.get_mut(&conn) else { return Ok(Some(frame)) };
         let message = parts.join(frame).map_err(|why| why.to_string())?;
         let pending = || self.connections.values().map(Parts::pending_bytes).sum::<usize>();
         if message.is_none() && pending() > PENDING_MAX_MIB << 20 {
-            return Err(format!("incomplete messages exceed the limit of {PENDING_MAX_MIB} MiB"));
+            return Err(format!("incomplete messages exceed the limit of {PENDING_MAX_MIB} MiB").into());
         }
         Ok(message)
     }

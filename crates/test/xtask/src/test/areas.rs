@@ -6,7 +6,7 @@ const AREAS: &[(&str, &[&str])] = &[
     ("cib", &["cib", "based", "schema", "compare xml::", "writers"]),
     ("controller", &["controller", "controld", "whole", "clocks::", "strangers::"]),
     ("databases", &["databases::"]),
-    ("executor", &["exec", "agent", "host ", "units::"]),
+    ("executor", &["exec", "agent", "host ", "recorder ", "units::"]),
     ("fencing", &["fenc", "power::"]),
     ("harness", &["cleanup::", "faults::", "host_mounts::", "mix::", "scenarios::", "miniature"]),
     ("inspection", &["inspect::", "diagnosis", "queries::"]),
