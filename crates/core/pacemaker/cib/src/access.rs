@@ -1,4 +1,4 @@
-//! What a user may see and do, by the access control lists of the CIB.
+//! Applies the ACLs to a request: filters what it reads, and authorizes what it changes.
 
 use std::collections::BTreeSet;
 
@@ -6,14 +6,15 @@ use crate::acl::Acl;
 use ha_xml::{Changes, Document, NodeId, NodeRef};
 use sansio::mutant;
 
-use crate::call::{Call, CallOptions, Operation, Refusal, errno};
+use crate::call::{Call, CallOptions, Operation};
 use crate::editor::has_values;
+use crate::outcome::{Refusal, errno};
 
-/// [CIB-10] What the asker sees of a document, where it is not all of it.
-/// Everything that is searched or answered comes from there, so that no
-/// expression and no section tells what is hidden.
-pub(crate) fn view(document: &Document, call: &Call<'_>) -> Result<Option<Document>, Refusal> {
-    let Some(acl) = restricted(document, call) else { return Ok(None) };
+/// [CIB-10] The view that a restricted user's request is evaluated on, or `None` for an
+/// unrestricted user. Searches and replies use only this view, so that no XPath or section can
+/// reveal hidden data.
+pub(crate) fn user_view(document: &Document, call: &Call<'_>) -> Result<Option<Document>, Refusal> {
+    let Some(acl) = acl_for(document, call) else { return Ok(None) };
     if mutant::active("CIB-10/remove") {
         return Ok(None);
     }
@@ -21,7 +22,7 @@ pub(crate) fn view(document: &Document, call: &Call<'_>) -> Result<Option<Docume
         return Ok(None);
     }
     match acl.readable(document) {
-        Some(view) => Ok(Some(view)),
+        Some(readable) => Ok(Some(readable)),
         None => Err(denied(format!(
             "ACLs do not allow user {} to read any part of the CIB",
             acl.user()
@@ -29,11 +30,14 @@ pub(crate) fn view(document: &Document, call: &Call<'_>) -> Result<Option<Docume
     }
 }
 
-/// [CIB-10] What a change of a restricted asker is searched in, where it asks
-/// of attributes: whether something is found, changed or refused would tell
-/// what they are. Names and ids are no secret.
-pub(crate) fn search(document: &Document, call: &Call<'_>) -> Result<Option<Document>, Refusal> {
-    let asks_of_attributes = match call.operation {
+/// [CIB-10] The view in which a restricted user's change looks for its target, if it selects by
+/// attributes. Otherwise the difference between "not found", success and "refused" would reveal
+/// their values. Element names and IDs are not secret, so other changes search the document.
+pub(crate) fn search_view(
+    document: &Document,
+    call: &Call<'_>,
+) -> Result<Option<Document>, Refusal> {
+    let selects_by_attributes = match call.operation {
         Operation::Modify | Operation::Replace | Operation::Delete
             if call.has(CallOptions::XPATH) =>
         {
@@ -45,24 +49,24 @@ pub(crate) fn search(document: &Document, call: &Call<'_>) -> Result<Option<Docu
         }),
         _ => false,
     };
-    if asks_of_attributes { view(document, call) } else { Ok(None) }
+    if selects_by_attributes { user_view(document, call) } else { Ok(None) }
 }
 
-/// Whether an expression may depend on more than names and ids.
+/// Whether an XPath may depend on more than element names and IDs. False positives are harmless.
 fn reads_attributes(expression: &str) -> bool {
     let is_id = |text: &str| {
-        let behind = text.trim_start().strip_prefix("id");
-        behind.is_some_and(|rest| {
+        let rest = text.trim_start().strip_prefix("id");
+        rest.is_some_and(|rest| {
             !rest.starts_with(|c: char| c.is_alphanumeric() || "-._:".contains(c))
         })
     };
     expression.split('@').skip(1).any(|text| !is_id(text)) || expression.contains("attribute")
 }
 
-/// [CIB-11] Whether what was done may be the asker's, by the permissions of the
-/// document before: what was asked for does not matter, only what came of it.
-pub(crate) fn permit(log: &Changes, after: &Document, call: &Call<'_>) -> Result<(), Refusal> {
-    let Some(acl) = restricted(log.before(), call) else { return Ok(()) };
+/// [CIB-11] Authorizes a change by its effect, using the permissions from before the change. The
+/// form of the request does not matter.
+pub(crate) fn authorize(log: &Changes, after: &Document, call: &Call<'_>) -> Result<(), Refusal> {
+    let Some(acl) = acl_for(log.before(), call) else { return Ok(()) };
     let is_status = call.section == Some("status") && mutant::active("CIB-11/weaken");
     if is_status || mutant::active("CIB-11/remove") {
         return Ok(());
@@ -70,24 +74,28 @@ pub(crate) fn permit(log: &Changes, after: &Document, call: &Call<'_>) -> Result
     acl.judge(after, log).map_err(|why| denied(why.to_string()))
 }
 
-/// [CIB-13] What a restricted asker may not read he cannot guess: a request that
-/// says what it is is refused, whether it says so rightly or not. `said` are the
-/// elements of which it said what they were; what it took out and put in again is
-/// seen in the log.
-pub(crate) fn guess(
+/// [CIB-13] Refuses a request that states the values of an element that the user may not read, even
+/// if they are correct. Otherwise the user could test guesses, because a correct guess changes
+/// nothing and would succeed.
+///
+/// `stated` lists the elements whose values the request stated without changing them, and is `None`
+/// for an unrestricted user. Elements that were deleted and created again are found in the log.
+pub(crate) fn refuse_guesses(
     log: &Changes,
     after: &Document,
-    said: Option<Vec<NodeId>>,
+    stated: Option<Vec<NodeId>>,
     call: &Call<'_>,
 ) -> Result<(), Refusal> {
-    let Some(mut said) = said.filter(|_| !mutant::active("CIB-13/remove")) else { return Ok(()) };
-    if !mutant::active("CIB-13/weaken") {
-        said.extend(put_again(log, after));
-    }
-    let Some(acl) = restricted(log.before(), call).filter(|_| !said.is_empty()) else {
+    let Some(mut stated) = stated.filter(|_| !mutant::active("CIB-13/remove")) else {
         return Ok(());
     };
-    match acl.reads(log.before(), said) {
+    if !mutant::active("CIB-13/weaken") {
+        stated.extend(recreated(log, after));
+    }
+    let Some(acl) = acl_for(log.before(), call).filter(|_| !stated.is_empty()) else {
+        return Ok(());
+    };
+    match acl.can_read_all(log.before(), stated) {
         true => Ok(()),
         false => Err(denied(format!(
             "ACLs do not allow user {} to read an element that the request refers to",
@@ -96,34 +104,39 @@ pub(crate) fn guess(
     }
 }
 
-/// The elements with values that a change took out and put in again in the same
-/// place, with what was in them.
-fn put_again(log: &Changes, after: &Document) -> Vec<NodeId> {
-    let place = |node: NodeRef<'_>| {
+/// The elements with values that a change deleted and created again under the same parent,
+/// including those among their descendants.
+fn recreated(log: &Changes, after: &Document) -> Vec<NodeId> {
+    let key = |node: NodeRef<'_>| {
         let parent = node.parent().map(|parent| parent.id().number());
         (parent, node.name().to_string(), node.xml_id().map(str::to_string))
     };
-    let new: BTreeSet<_> = log.created(after).filter(|n| n.is_element()).map(place).collect();
-    let old = log.deleted().filter(|node| node.is_element() && new.contains(&place(*node)));
-    let inside = old.flat_map(|node| std::iter::once(node).chain(node.descendants()));
-    inside.filter(|node| node.is_element() && has_values(*node)).map(NodeRef::id).collect()
+    let new: BTreeSet<_> = log.created(after).filter(|n| n.is_element()).map(key).collect();
+    let old = log.deleted().filter(|node| node.is_element() && new.contains(&key(*node)));
+    let subtrees = old.flat_map(|node| std::iter::once(node).chain(node.descendants()));
+    subtrees.filter(|node| node.is_element() && has_values(*node)).map(NodeRef::id).collect()
 }
 
-/// Whether the asker's rights are bounded.
 pub(crate) fn is_restricted(document: &Document, call: &Call<'_>) -> bool {
-    call.user.is_some_and(|user| crate::acl::needed(document, user))
+    call.user.is_some_and(|user| crate::acl::is_required(document, user))
 }
 
-/// The part of a refused document that the asker is shown.
-pub(crate) fn shown(log: &Changes, refused: &Document, call: &Call<'_>) -> Option<Document> {
-    match restricted(log.before(), call) {
-        Some(acl) => acl.readable(refused),
-        None => Some(refused.snapshot()),
+/// The part of a rejected document that may be returned to the user, under the ACLs from before the
+/// change.
+pub(crate) fn readable_part(
+    log: &Changes,
+    rejected: &Document,
+    call: &Call<'_>,
+) -> Option<Document> {
+    match acl_for(log.before(), call) {
+        Some(acl) => acl.readable(rejected),
+        None => Some(rejected.snapshot()),
     }
 }
 
-fn restricted(document: &Document, call: &Call<'_>) -> Option<Acl> {
-    let user = call.user.filter(|user| crate::acl::needed(document, user))?;
+/// The user's permissions in `document`, or `None` if ACLs do not apply.
+fn acl_for(document: &Document, call: &Call<'_>) -> Option<Acl> {
+    let user = call.user.filter(|user| crate::acl::is_required(document, user))?;
     Some(Acl::of(document, user, call.groups))
 }
 

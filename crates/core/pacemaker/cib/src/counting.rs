@@ -1,30 +1,34 @@
-//! What changed, the version that counts it, and the stamps.
+//! Classifies a change, increments the version for it [CIB-4], and updates the stamps.
 
 use std::collections::BTreeSet;
 
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Changes, Document, EditError, Escaping, NodeId, NodeRef, digest};
 
-use crate::call::{Call, Refresh};
+use crate::call::Call;
 use crate::editor::{is_configuration, top_section};
+use crate::outcome::ChangedSections;
 use crate::version::{FIELDS, number};
 use crate::{score, section};
 
-/// Attributes of the root that say who changed it when.
+/// The attributes of the root that record when and by whom the CIB was last changed.
 pub(crate) const STAMPS: [&str; 4] =
     ["cib-last-written", "update-origin", "update-client", "update-user"];
 
-/// Whether an attribute of the root is of no account for what is on disk.
-fn is_in_memory(name: &str) -> bool {
+/// Whether an attribute of the root can change without a write to disk.
+fn is_volatile(name: &str) -> bool {
     STAMPS.contains(&name) || name == FIELDS[2] || name == "crm-debug-origin"
 }
 
-/// Counts a change: the epoch for one of the configuration, else the updates.
-pub(crate) fn count(document: &mut Document, raises_epoch: bool) -> Result<(), EditError> {
+/// Increments `epoch` and resets `num_updates`, or increments only `num_updates`.
+pub(crate) fn increment_version(
+    document: &mut Document,
+    raises_epoch: bool,
+) -> Result<(), EditError> {
     let root = document.root().id();
-    // In the reference a number that the change took away is there until the
-    // change is kept, and comes back when it is set to another value.
-    let taken = |document: &Document, field: &str| -> Option<String> {
+    // In Pacemaker, an attribute that a change removes stays until the change is committed. Its old
+    // value is still read, and it reappears only if it is set to a different value.
+    let removed_value = |document: &Document, field: &str| -> Option<String> {
         let log = document.changes().filter(|_| document.root().attr(field).is_none())?;
         log.before().root().attr(field).map(str::to_owned)
     };
@@ -34,7 +38,7 @@ pub(crate) fn count(document: &mut Document, raises_epoch: bool) -> Result<(), E
     };
     let [_, epoch, updates] = FIELDS;
     if raises_epoch {
-        if taken(document, updates).as_deref() != Some("0") {
+        if removed_value(document, updates).as_deref() != Some("0") {
             document.set_attr(root, updates, "0")?;
         }
         let next = next(document, epoch);
@@ -46,9 +50,8 @@ pub(crate) fn count(document: &mut Document, raises_epoch: bool) -> Result<(), E
     Ok(())
 }
 
-/// Says when and by whom the configuration was changed, where the schema has
-/// attributes for it.
-pub(crate) fn stamp(document: &mut Document, call: &Call<'_>) -> Result<(), EditError> {
+/// Records when and by whom the configuration was changed. Schemas before 1.2 allow only the time.
+pub(crate) fn update_stamps(document: &mut Document, call: &Call<'_>) -> Result<(), EditError> {
     let root = document.root().id();
     document.set_attr(root, "cib-last-written", call.stamp)?;
     let named = document.root().attr("validate-with").and_then(schema::Version::named);
@@ -73,21 +76,21 @@ pub(crate) fn stamp(document: &mut Document, call: &Call<'_>) -> Result<(), Edit
     Ok(())
 }
 
-/// Increments of values that were not set count from 0: what 2.1.7 and older
-/// make of `x="x++"` in what they are given.
-pub(crate) fn expand_new_values(document: &mut Document) -> Result<Net, EditError> {
-    let Some(log) = document.changes() else { return Ok(Net::default()) };
+/// Evaluates the increments, such as `x="x++"`, that the open change has stored literally. They
+/// count from 0, as in Pacemaker 2.1.7 and earlier.
+pub(crate) fn expand_new_values(document: &mut Document) -> Result<NetEffect, EditError> {
+    let Some(log) = document.changes() else { return Ok(NetEffect::default()) };
     let new = log.created(document).flat_map(|top| std::iter::once(top).chain(top.descendants()));
     let all = new.chain(log.with_attrs_changed(document));
     let mut found: Vec<(NodeId, String, String)> = Vec::new();
     for node in all {
         for attr in node.attrs().filter(|attr| attr.value.contains('+')) {
-            if let Some(value) = score::expand_itself(attr.name, attr.value) {
+            if let Some(value) = score::increment_from_zero(attr.name, attr.value) {
                 found.push((node.id(), attr.name.to_owned(), value));
             }
         }
     }
-    let mut expanded = Net::default();
+    let mut expanded = NetEffect::default();
     for (node, name, value) in found {
         document.set_attr(node, &name, &value)?;
         expanded.any = true;
@@ -96,114 +99,120 @@ pub(crate) fn expand_new_values(document: &mut Document) -> Result<Net, EditErro
     Ok(expanded)
 }
 
-/// Whether a document is another one than before, and its configuration.
+/// Whether a change has an effect on the document, and on its configuration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Net {
+pub(crate) struct NetEffect {
     pub(crate) any: bool,
     pub(crate) configuration: bool,
 }
 
-/// What a log comes to when before and after are compared. It costs what was
-/// touched, but where something was removed and made anew the document.
-pub(crate) fn net(log: &Changes, after: &Document) -> Net {
-    let mut net = Net::default();
-    let mut see = |node: NodeRef<'_>| {
-        net.any = true;
-        net.configuration |= is_configuration(node);
+/// Determines the net effect of a change log, in which edits may cancel each other out. The cost is
+/// proportional to the touched nodes. If the log has moves, or both deletions and creations, the
+/// whole documents are compared.
+pub(crate) fn net_effect(log: &Changes, after: &Document) -> NetEffect {
+    let mut effect = NetEffect::default();
+    let mut record = |node: NodeRef<'_>| {
+        effect.any = true;
+        effect.configuration |= is_configuration(node);
     };
     for node in log.with_attrs_changed(after) {
         if !node.attrs().eq(log.before().node(node.id()).attrs()) {
-            see(node);
+            record(node);
         }
     }
     let created: Vec<_> = log.created(after).collect();
     let (removed, moved) = (log.deleted().count(), log.moved(after).count());
     if removed == 0 && moved == 0 {
-        created.into_iter().for_each(&mut see);
-        return net;
+        created.into_iter().for_each(&mut record);
+        return effect;
     }
     if created.is_empty() && moved == 0 {
-        log.deleted().for_each(&mut see);
-        return net;
+        log.deleted().for_each(&mut record);
+        return effect;
     }
     let Some(patch) = patchset::diff(log.before(), after, AttrOrder::Significant) else {
-        return net;
+        return effect;
     };
-    net.any = true;
+    effect.any = true;
     let root = after.root().path();
     for change in patch.root().elements() {
         let path = change.attr("path").unwrap_or("");
         let is_inside = path.strip_prefix("/cib/configuration");
-        net.configuration |=
+        effect.configuration |=
             is_inside.is_some_and(|rest| rest.is_empty() || rest.starts_with(['/', '[']));
-        let makes_it = path == root && change.child("configuration").is_some();
-        net.configuration |= makes_it;
+        let creates_configuration = path == root && change.child("configuration").is_some();
+        effect.configuration |= creates_configuration;
     }
-    net
+    effect
 }
 
-/// Every node that a log touched, with its place in one of both documents.
+/// Every node that a change touched. Deleted nodes belong to the old document, and the others to
+/// the new one.
 fn touched<'a>(log: &'a Changes, after: &'a Document) -> impl Iterator<Item = NodeRef<'a>> {
-    let now = log.created(after).chain(log.with_attrs_changed(after)).chain(log.moved(after));
-    now.chain(log.deleted())
+    let current = log.created(after).chain(log.with_attrs_changed(after)).chain(log.moved(after));
+    current.chain(log.deleted())
 }
 
-/// Whether nothing but the status and the root's attributes was touched.
+/// Whether a change touched only the status section and the root's attributes, and kept the schema.
 pub(crate) fn is_status_only(log: &Changes, after: &Document) -> bool {
     let root = after.root().id();
-    let is_fine = |node: NodeRef<'_>| {
+    let is_status_or_root = |node: NodeRef<'_>| {
         node.id() == root || top_section(node).is_some_and(|top| top.is("status"))
     };
     let keeps_schema =
         after.root().attr("validate-with") == log.before().root().attr("validate-with");
-    keeps_schema && touched(log, after).all(is_fine)
+    keeps_schema && touched(log, after).all(is_status_or_root)
 }
 
-/// Whether something changed that is kept on disk: anything but the status,
-/// the count of updates and the stamps.
+/// [CIB-8] Whether a change affects what is stored on disk: anything except the status section,
+/// `num_updates` and the stamps.
 pub(crate) fn belongs_on_disk(log: &Changes, after: &Document) -> bool {
-    fn kept(document: &Document) -> impl Iterator<Item = (&str, &str)> {
-        let attrs = document.root().attrs().filter(|attr| !is_in_memory(attr.name));
+    fn stored_attrs(document: &Document) -> impl Iterator<Item = (&str, &str)> {
+        let attrs = document.root().attrs().filter(|attr| !is_volatile(attr.name));
         attrs.map(|attr| (attr.name, attr.value))
     }
-    let sorted = |document| kept(document).collect::<BTreeSet<_>>();
+    let sorted = |document| stored_attrs(document).collect::<BTreeSet<_>>();
     let root = after.root().id();
     let mut others = touched(log, after).filter(|node| node.id() != root);
     others.any(|node| top_section(node).is_none_or(|top| !top.is("status")))
-        || kept(log.before()).ne(kept(after)) && sorted(log.before()) != sorted(after)
+        || stored_attrs(log.before()).ne(stored_attrs(after))
+            && sorted(log.before()) != sorted(after)
 }
 
-/// The parts that peers ask about in which something changed.
-pub(crate) fn parts(log: &Changes, after: &Document) -> Refresh {
-    let mut parts = Refresh::default();
+/// The sections that a change affected, for `cib_refresh_notify`.
+pub(crate) fn changed_sections(log: &Changes, after: &Document) -> ChangedSections {
+    let mut sections = ChangedSections::empty();
     for node in touched(log, after) {
-        let mut line: Vec<NodeRef<'_>> = vec![node];
-        line.extend(node.ancestors());
-        let name = |level: usize| line.iter().rev().nth(level).map(|node| node.name());
-        parts.0 |= match (name(1), name(2)) {
-            (Some("status"), _) => Refresh::STATUS.0,
-            (Some("configuration"), Some("nodes")) => Refresh::NODES.0,
-            (Some("configuration"), Some("alerts")) => Refresh::ALERTS.0,
+        let mut path: Vec<NodeRef<'_>> = vec![node];
+        path.extend(node.ancestors());
+        let name = |level: usize| path.iter().rev().nth(level).map(|node| node.name());
+        sections |= match (name(1), name(2)) {
+            (Some("status"), _) => ChangedSections::STATUS,
+            (Some("configuration"), Some("nodes")) => ChangedSections::NODES,
+            (Some("configuration"), Some("alerts")) => ChangedSections::ALERTS,
             (Some("configuration"), None) if log.is_new(node) => {
-                Refresh::NODES.0 | Refresh::ALERTS.0
+                ChangedSections::NODES | ChangedSections::ALERTS
             }
-            _ => 0,
+            _ => ChangedSections::empty(),
         };
     }
-    // What was made anew may be as it was.
+    // A section that was deleted and created again may be unchanged.
     if log.deleted().next().is_some() && log.created(after).next().is_some() {
-        let all =
-            [(Refresh::NODES, "nodes"), (Refresh::ALERTS, "alerts"), (Refresh::STATUS, "status")];
-        let touched = parts.0;
-        for (part, name) in all.into_iter().filter(|(part, _)| touched & part.0 != 0) {
+        let all = [
+            (ChangedSections::NODES, "nodes"),
+            (ChangedSections::ALERTS, "alerts"),
+            (ChangedSections::STATUS, "status"),
+        ];
+        let touched = sections;
+        for (flag, name) in all.into_iter().filter(|(flag, _)| touched.contains(*flag)) {
             let digest = |document: &Document| {
                 let found = section::find(document, Some(name));
                 found.map(|found| digest::v2(found, Escaping::Current))
             };
             if digest(log.before()) == digest(after) {
-                parts.0 &= !part.0;
+                sections.remove(flag);
             }
         }
     }
-    parts
+    sections
 }

@@ -1,43 +1,43 @@
-//! The CIB and the way of a request through it.
+//! The CIB, and the steps that every request passes through.
 
 use std::cell::Cell;
 
 use ha_xml::patchset::{self, AttrOrder, Version};
-use ha_xml::{Changes, Document, EditError, Escaping, ParseError};
+use ha_xml::{Changes, Document, Escaping, ParseError};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::ReturnCode;
 use sansio::mutant;
 
 use crate::access;
-use crate::call::{Call, CallOptions, Operation, Outcome, Refresh, Refusal, errno};
+use crate::call::{Call, CallOptions, Operation};
 use crate::counting;
 use crate::editor::{self, Editor};
 use crate::operations;
-use crate::validity::{Judged, Validity};
+use crate::outcome::{ChangedSections, Outcome, Refusal, errno};
+use crate::skeleton::skeleton;
+use crate::validity::{Validity, ValidityUpdate};
 use crate::version;
 
-/// The CIB with what is derived from it. A clone is a snapshot: it shares
-/// everything until one of both changes.
+/// The CIB document and its cached validation state. A clone is a cheap snapshot, which shares its
+/// memory with the original until one of them changes.
 #[derive(Debug, Clone)]
 pub struct Cib {
     pub(crate) document: Document,
-    /// What the schema says of the document as it is; not known until the
-    /// first change that wants to know.
+    /// Empty until the document is first validated.
     pub(crate) validity: Validity,
 }
 
 impl Cib {
-    /// Reads a CIB, and gives it a status section where it has none, as
-    /// Pacemaker does. Whether the schema allows it is asked by
-    /// [`Cib::validate`].
+    /// Parses a CIB, and adds a status section if it has none, as Pacemaker does. The CIB is not
+    /// validated; see [`Cib::validate`].
     ///
     /// # Errors
-    /// When the text is no XML, with the place.
+    /// The text is not well-formed XML.
     pub fn parse(text: &[u8]) -> Result<Self, ParseError> {
         Ok(Self::new(Document::parse(text)?))
     }
 
-    /// A CIB of a document.
+    /// Wraps a document, and adds a status section if it has none.
     pub fn new(mut document: Document) -> Self {
         document.commit();
         let mut new = Self { document, validity: Validity::default() };
@@ -45,7 +45,7 @@ impl Cib {
         new
     }
 
-    /// Adds a status section where there is none, as at each start.
+    /// Adds a status section if there is none.
     pub fn ensure_status(&mut self) {
         let root = self.document.root();
         if root.is("cib") && root.child("status").is_none() {
@@ -54,51 +54,49 @@ impl Cib {
         }
     }
 
-    /// A CIB without anything in it, as `cibadmin --empty` prints it.
+    /// An empty CIB, as `cibadmin --empty` prints it.
     pub fn empty(level: FeatureSet, newest_schema: schema::Version, epoch: u32) -> Self {
         Self::new(skeleton(level, newest_schema, epoch).expect("names and values that XML has"))
     }
 
-    /// Keeps an index of ids from here on, which makes changes of elements
-    /// with an id cost what they touch: for a CIB that lives. `seed` is a
-    /// number that strangers do not know.
+    /// Maintains an index of IDs from now on, so that a change finds an element by its ID without a
+    /// search. This pays off for a long-lived CIB. `seed` keys the index's hash function, and must
+    /// not be known to clients.
     pub fn index_ids(&mut self, seed: u64) {
         self.document.index_ids(seed);
     }
 
-    /// The document.
     pub fn document(&self) -> &Document {
         &self.document
     }
 
-    /// `admin_epoch`, `epoch`, `num_updates`; 0 for what is missing.
+    /// The values of `admin_epoch`, `epoch` and `num_updates`. A missing one is 0.
     pub fn version(&self) -> Version {
         Version::of(self.document.root())
     }
 
-    /// The feature set that it names.
+    /// The value of `crm_feature_set`.
     pub fn level(&self) -> Option<FeatureSet> {
         self.document.root().attr("crm_feature_set").map(FeatureSet::parse)
     }
 
-    /// The digest that answers to pings and replacements carry among nodes of
-    /// this level.
+    /// The digest that nodes with this feature set use in ping replies and full syncs.
     pub fn digest(&self, level: FeatureSet) -> String {
         let root = self.document.root();
         patchset::digest_for(root, Some(&level.to_string()), Escaping::of(level))
     }
 
-    /// Whether its schema, of those up to `newest`, allows it. A CIB that names
-    /// no schema is not checked, and says so from then on, as in the reference.
+    /// Validates the CIB against its schema, which must not be newer than `newest`. As in
+    /// Pacemaker, a CIB that names no schema is not checked, and gets `validate-with="none"`.
     ///
     /// # Errors
-    /// With what the schema says; the CIB is as before.
+    /// The schema violations. The CIB is unchanged.
     pub fn validate(&mut self, newest: schema::Version) -> Result<(), Box<Outcome>> {
         self.document.begin();
-        match self.validity.judge(&mut self.document, newest) {
-            Ok(judged) => {
+        match self.validity.check(&mut self.document, newest) {
+            Ok(validity_update) => {
                 self.document.commit();
-                self.validity.follow(judged);
+                self.validity.apply(validity_update);
                 Ok(())
             }
             Err(refusal) => {
@@ -108,20 +106,20 @@ impl Cib {
         }
     }
 
-    /// Answers a query.
+    /// Executes a request that does not modify the CIB.
     pub fn query(&self, call: &Call<'_>) -> Outcome {
         match call.operation {
-            Operation::Query => Outcome::of_query(self.answer(call)),
-            Operation::Noop => Outcome::fine(),
+            Operation::Query => Outcome::from_query(self.query_view(call)),
+            Operation::Noop => Outcome::success(),
             other => {
-                let what = format!("operation {} is not supported as a CIB query", other.name());
-                Refusal::new(errno::EPROTONOSUPPORT, what).into()
+                let reason = format!("operation {} is not supported as a CIB query", other.name());
+                Refusal::new(errno::EPROTONOSUPPORT, reason).into()
             }
         }
     }
 
-    fn answer(&self, call: &Call<'_>) -> Result<Document, Refusal> {
-        let view = access::view(&self.document, call)?;
+    fn query_view(&self, call: &Call<'_>) -> Result<Document, Refusal> {
+        let view = access::user_view(&self.document, call)?;
         operations::query(view.as_ref().unwrap_or(&self.document), call)
     }
 
@@ -145,14 +143,13 @@ impl Cib {
             return Ok(());
         }
         // A user who may read nothing matches nothing, and is refused on execution.
-        let Ok(view) = access::view(&self.document, call) else { return Ok(()) };
+        let Ok(view) = access::user_view(&self.document, call) else { return Ok(()) };
         let document = view.as_ref().unwrap_or(&self.document);
         let checked = removals.try_for_each(|call| operations::check_removal(document, call));
         checked.map_err(|refusal| Box::new(refusal.into()))
     }
 
-    /// [CIB-1] Carries a request out, or refuses it and leaves everything as it
-    /// was.
+    /// [CIB-1] Executes a request. If it is refused, the CIB is unchanged.
     pub fn perform(&mut self, call: &Call<'_>) -> Outcome {
         if !call.operation.modifies() {
             return self.query(call);
@@ -160,16 +157,17 @@ impl Cib {
         if call.operation == Operation::CommitTransaction {
             return self.commit_transaction(call);
         }
+        debug_assert!(self.document.changes().is_none(), "a previous request left a change open");
         self.document.begin();
-        match self.attempt(call) {
-            Ok(step) if call.has(CallOptions::DRY_RUN) => {
+        match self.execute(call) {
+            Ok(change) if call.has(CallOptions::DRY_RUN) => {
                 self.document.rollback();
-                Outcome { answer: step.answer, patch: step.patch, ..Outcome::fine() }
+                Outcome { answer: change.answer, patch: change.patch, ..Outcome::success() }
             }
-            Ok(step) => self.keep(step),
+            Ok(change) => self.commit_change(change),
             Err(refusal) => {
-                let is_schemas = refusal.code == ReturnCode::SCHEMA_VALIDATION;
-                if mutant::active("CIB-1/remove") || mutant::active("CIB-1/weaken") && is_schemas {
+                let is_invalid = refusal.code == ReturnCode::SCHEMA_VALIDATION;
+                if mutant::active("CIB-1/remove") || mutant::active("CIB-1/weaken") && is_invalid {
                     self.document.commit();
                 }
                 self.document.rollback();
@@ -178,60 +176,62 @@ impl Cib {
         }
     }
 
-    /// One operation in the open change.
-    pub(crate) fn attempt(&mut self, call: &Call<'_>) -> Result<Step, Refusal> {
-        let view = access::search(&self.document, call)?;
+    /// Executes one operation inside the document's open change, then authorizes it, increments the
+    /// version and validates the result. The caller commits or rolls back.
+    pub(crate) fn execute(&mut self, call: &Call<'_>) -> Result<PendingChange, Refusal> {
+        let view = access::search_view(&self.document, call)?;
         let restricted = access::is_restricted(&self.document, call);
         let mut editor = Editor::new(&mut self.document, call.level, view);
-        editor.said = restricted.then(Vec::new);
-        let done = operations::carry_out(&mut editor, call)?;
-        let Editor { counts_as_configuration, mut dirty, said, .. } = editor;
+        editor.stated = restricted.then(Vec::new);
+        let applied = operations::apply(&mut editor, call)?;
+        let Editor { mut raises_epoch, mut dirty, stated, .. } = editor;
         editor::strip_text(&mut self.document)?;
         let log = self.document.changes().expect("an open change");
-        access::guess(log, &self.document, said, call)?;
-        access::permit(log, &self.document, call)?;
+        access::refuse_guesses(log, &self.document, stated, call)?;
+        access::authorize(log, &self.document, call)?;
         self.check_level(call)?;
-        // Before it is counted: what is counted on top must not hide it.
-        let went_back = self.check_version().err();
-        let mut raises_epoch = counts_as_configuration;
+        // Check this before the version is incremented, which could hide a decrease. The refusal is
+        // returned further down, with the patchset.
+        let version_error = self.check_version().err();
         if call.level.edits_leniently() {
             let expanded = counting::expand_new_values(&mut self.document)?;
             dirty |= expanded.any;
             raises_epoch |= expanded.configuration;
         }
         let log = self.document.changes().expect("an open change");
-        if done.compares {
-            let net = counting::net(log, &self.document);
-            (dirty, raises_epoch) = (net.any, net.configuration);
+        if applied.compares_documents {
+            let effect = counting::net_effect(log, &self.document);
+            (dirty, raises_epoch) = (effect.any, effect.configuration);
         }
-        let refresh = refresh(call.operation, log, &self.document);
-        let mut step = Step { answer: done.answer, refresh, ..Step::default() };
+        let refresh = sections_to_refresh(call.operation, log, &self.document);
+        let mut change =
+            PendingChange { answer: applied.answer, refresh, ..PendingChange::default() };
         if dirty {
-            if call.counts {
-                counting::count(&mut self.document, raises_epoch)?;
+            if call.increments_version {
+                counting::increment_version(&mut self.document, raises_epoch)?;
             }
-            step.patch = self.patch(call, done.whole);
+            change.patch = self.patch(call, applied.is_whole_document);
         }
-        let refused_with = |step: &mut Step, refusal: Refusal| {
-            Err(Refusal { patch: step.patch.take().map(Box::new), ..refusal })
+        let refuse_with_patch = |change: &mut PendingChange, refusal: Refusal| {
+            Err(Refusal { patch: change.patch.take().map(Box::new), ..refusal })
         };
-        if let Some(refusal) = went_back {
-            return refused_with(&mut step, refusal);
+        if let Some(refusal) = version_error {
+            return refuse_with_patch(&mut change, refusal);
         }
         let log = self.document.changes().expect("an open change");
-        step.configuration_changed = raises_epoch
+        change.configuration_changed = raises_epoch
             || call.operation.writes_through()
             || counting::belongs_on_disk(log, &self.document);
         if dirty && raises_epoch && !call.has(CallOptions::NO_MTIME) {
-            counting::stamp(&mut self.document, call)?;
+            counting::update_stamps(&mut self.document, call)?;
         }
-        match self.judge(call) {
-            Ok(judged) => Ok(Step { judged, ..step }),
-            Err(refusal) => refused_with(&mut step, refusal),
+        match self.validate_change(call) {
+            Ok(validity_update) => Ok(PendingChange { validity_update, ..change }),
+            Err(refusal) => refuse_with_patch(&mut change, refusal),
         }
     }
 
-    /// [CIB-5] Nothing of a newer feature set, and no version that goes back.
+    /// [CIB-5] Refuses a feature set above the limit, and a version that has decreased.
     pub(crate) fn check_limits(&self, call: &Call<'_>) -> Result<(), Refusal> {
         self.check_level(call)?;
         self.check_version()
@@ -243,8 +243,9 @@ impl Cib {
         if let (Some(level), Some(limit)) = (level, call.limit)
             && level > limit
         {
-            let what = format!("feature set {level} is newer than the highest supported ({limit})");
-            return Err(Refusal::new(errno::EPROTONOSUPPORT, what));
+            let reason =
+                format!("feature set {level} is newer than the highest supported ({limit})");
+            return Err(Refusal::new(errno::EPROTONOSUPPORT, reason));
         }
         Ok(())
     }
@@ -259,23 +260,22 @@ impl Cib {
         };
         if backwards && !mutant::active("CIB-5/remove") {
             let (old, new) = (Version::of(log.before().root()), Version::of(root));
-            let what = format!("the CIB version would decrease from {old} to {new}");
-            return Err(Refusal::new(ReturnCode::OLD_DATA, what));
+            let reason = format!("the CIB version would decrease from {old} to {new}");
+            return Err(Refusal::new(ReturnCode::OLD_DATA, reason));
         }
         Ok(())
     }
 
-    /// The patchset of the open change. Where a whole document came, the
-    /// reference compares both, and then another order of attributes is a
-    /// difference.
-    pub(crate) fn patch(&self, call: &Call<'_>, whole: bool) -> Option<Document> {
+    /// The patchset of the open change. If the request supplied a whole document, Pacemaker
+    /// compares the old and new documents, so a different order of attributes counts as a change.
+    pub(crate) fn patch(&self, call: &Call<'_>, is_whole_document: bool) -> Option<Document> {
         let log = self.document.changes()?;
-        let mut patch = match whole {
+        let mut patch = match is_whole_document {
             true => patchset::diff(log.before(), &self.document, AttrOrder::Significant)?,
             false => patchset::from_changes(log, &self.document)?,
         };
-        if call.digests {
-            // Of the set that the outcome has: who applies it looks there.
+        if call.wants_digest {
+            // Use the resulting CIB's feature set, because the receiver reads it from there.
             let root = self.document.root();
             let set = root.attr("crm_feature_set");
             let digest = patchset::digest_for(root, set, Escaping::of(call.level));
@@ -284,67 +284,48 @@ impl Cib {
         Some(patch)
     }
 
-    /// What the schema says. Changes of the status alone are not asked about:
-    /// it says nothing of them.
-    fn judge(&mut self, call: &Call<'_>) -> Result<Judged, Refusal> {
+    /// [CIB-7] Validates the open change. A change of only the status section is skipped, because
+    /// the schema does not constrain that section.
+    fn validate_change(&mut self, call: &Call<'_>) -> Result<ValidityUpdate, Refusal> {
         let is_status = call.section.is_some_and(|name| name.eq_ignore_ascii_case("status"));
         let log = self.document.changes().expect("an open change");
         if is_status && counting::is_status_only(log, &self.document) {
-            return Ok(Judged::Unasked);
+            return Ok(ValidityUpdate::Unchanged);
         }
-        let judged = self.validity.judge(&mut self.document, call.newest_schema);
-        judged.map_err(|refusal| {
+        let validity_update = self.validity.check(&mut self.document, call.newest_schema);
+        validity_update.map_err(|refusal| {
             let log = self.document.changes().expect("an open change");
-            let answer = access::shown(log, &self.document, call).map(Box::new);
+            let answer = access::readable_part(log, &self.document, call).map(Box::new);
             Refusal { answer, ..refusal }
         })
     }
 
-    fn keep(&mut self, step: Step) -> Outcome {
-        let Step { answer, patch, configuration_changed, refresh, judged } = step;
+    fn commit_change(&mut self, change: PendingChange) -> Outcome {
+        let PendingChange { answer, patch, configuration_changed, refresh, validity_update } =
+            change;
         let log = self.document.commit().expect("an open change");
-        self.validity.follow(judged);
+        self.validity.apply(validity_update);
         let changed = !log.is_empty();
-        Outcome { answer, patch, changed, configuration_changed, refresh, ..Outcome::fine() }
+        Outcome { answer, patch, changed, configuration_changed, refresh, ..Outcome::success() }
     }
 }
 
-/// What an operation came to, to be kept or not.
+/// The result of an operation that has not been committed yet.
 #[derive(Debug, Default)]
-pub(crate) struct Step {
+pub(crate) struct PendingChange {
     pub(crate) answer: Option<Document>,
     pub(crate) patch: Option<Document>,
     pub(crate) configuration_changed: bool,
-    pub(crate) refresh: Refresh,
-    pub(crate) judged: Judged,
+    pub(crate) refresh: ChangedSections,
+    pub(crate) validity_update: ValidityUpdate,
 }
 
-/// What peers of 2.1.5 are told of a replacement or an erasure.
-fn refresh(operation: Operation, log: &Changes, after: &Document) -> Refresh {
+/// The sections for the `cib_refresh_notify` that Pacemaker 2.1.5's daemons expect after a
+/// replacement or an erase.
+fn sections_to_refresh(operation: Operation, log: &Changes, after: &Document) -> ChangedSections {
     match operation {
-        Operation::Erase => Refresh::ALL,
-        Operation::Replace => counting::parts(log, after),
-        _ => Refresh::default(),
+        Operation::Erase => ChangedSections::all(),
+        Operation::Replace => counting::changed_sections(log, after),
+        _ => ChangedSections::empty(),
     }
-}
-
-/// An empty CIB, by `createEmptyCib` in Pacemaker's lib/cib/cib_utils.c.
-pub(crate) fn skeleton(
-    level: FeatureSet,
-    newest_schema: schema::Version,
-    epoch: u32,
-) -> Result<Document, EditError> {
-    let mut new = Document::new("cib")?;
-    let root = new.root().id();
-    new.set_attr(root, "crm_feature_set", &level.to_string())?;
-    new.set_attr(root, "validate-with", &newest_schema.name())?;
-    new.set_attr(root, "epoch", &epoch.to_string())?;
-    new.set_attr(root, "num_updates", "0")?;
-    new.set_attr(root, "admin_epoch", "0")?;
-    let configuration = new.add_element(root, "configuration")?;
-    new.add_element(root, "status")?;
-    for section in ["crm_config", "nodes", "resources", "constraints"] {
-        new.add_element(configuration, section)?;
-    }
-    Ok(new)
 }

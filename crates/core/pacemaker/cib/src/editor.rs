@@ -1,27 +1,26 @@
-//! Changes to the document, and whether they count as changes of the
-//! configuration.
+//! Edits the document for an operation, and tracks how the edits affect the version.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use ha_xml::{Document, EditError, Kind, NodeId, NodeRef};
 use pcmk_types::FeatureSet;
 
-/// The document under an operation. Every change goes through here.
+/// The document while an operation edits it.
 pub(crate) struct Editor<'d> {
     pub(crate) document: &'d mut Document,
     pub(crate) level: FeatureSet,
-    /// Whether something was done that raises the epoch, by the rule of the
-    /// level; it may be less than what changed in the configuration.
-    pub(crate) counts_as_configuration: bool,
-    /// Whether anything was done that counts as a change at all. A new element
-    /// without attributes does not before 2.1.9, and replacing a section by the
-    /// same does from then on.
+    /// Whether an edit raises the epoch, by the rules of the feature set. Some configuration
+    /// changes do not.
+    pub(crate) raises_epoch: bool,
+    /// Whether an edit increments the version at all. Adding an element without attributes does so
+    /// only from Pacemaker 2.1.9 on, as does replacing a section with identical content.
     pub(crate) dirty: bool,
-    /// What attributes are looked for in, where it is not the document.
+    /// The restricted user's view, if the operation must search there instead of the document
+    /// [CIB-10].
     pub(crate) view: Option<Document>,
-    /// Of a restricted user: the elements of which the request said a value that
-    /// they had already, or may have had.
-    pub(crate) said: Option<Vec<NodeId>>,
+    /// The elements for which the request stated a value that they had, or may have had, already
+    /// [CIB-13]. It is `None` for an unrestricted user.
+    pub(crate) stated: Option<Vec<NodeId>>,
 }
 
 impl<'d> Editor<'d> {
@@ -30,17 +29,17 @@ impl<'d> Editor<'d> {
         level: FeatureSet,
         view: Option<Document>,
     ) -> Self {
-        let (counts_as_configuration, dirty, said) = (false, false, None);
-        Self { document, level, counts_as_configuration, dirty, view, said }
+        let (raises_epoch, dirty, stated) = (false, false, None);
+        Self { document, level, raises_epoch, dirty, view, stated }
     }
 
-    /// The request says what an element is.
-    pub(crate) fn say(&mut self, node: NodeId) {
+    /// Records that the request states the values of an element. New elements are not secret.
+    pub(crate) fn mark_stated(&mut self, node: NodeId) {
         let is_new = |document: &Document| {
             document.changes().is_some_and(|log| log.is_new(document.node(node)))
         };
-        if let Some(said) = self.said.as_mut().filter(|_| !is_new(self.document)) {
-            said.push(node);
+        if let Some(stated) = self.stated.as_mut().filter(|_| !is_new(self.document)) {
+            stated.push(node);
         }
     }
 
@@ -48,14 +47,13 @@ impl<'d> Editor<'d> {
         self.document.node(node)
     }
 
-    fn count(&mut self, node: NodeId) {
+    fn mark_changed(&mut self, node: NodeId) {
         self.dirty = true;
-        if !self.counts_as_configuration {
-            self.counts_as_configuration = is_configuration(self.node(node));
+        if !self.raises_epoch {
+            self.raises_epoch = is_configuration(self.node(node));
         }
     }
 
-    /// Sets an attribute.
     pub(crate) fn set_attr(
         &mut self,
         node: NodeId,
@@ -63,33 +61,33 @@ impl<'d> Editor<'d> {
         value: &str,
     ) -> Result<(), EditError> {
         if self.document.set_attr(node, name, value)? {
-            self.count(node);
+            self.mark_changed(node);
         } else if name != "id" {
-            self.say(node);
+            self.mark_stated(node);
         }
         Ok(())
     }
 
-    /// Removes a node with all that is in it.
+    /// Removes a node with its descendants.
     pub(crate) fn remove(&mut self, node: NodeId) -> Result<(), EditError> {
         let is_new = self.document.changes().is_some_and(|log| log.is_new(self.node(node)));
         if !is_new {
-            self.count(node);
+            self.mark_changed(node);
         }
         self.document.remove(node)
     }
 
-    /// A new element at the end of `parent`. Before 2.1.9 it counts only when
-    /// it gets an attribute.
+    /// Appends a new element to `parent`. Before Pacemaker 2.1.9, the version is incremented only
+    /// once the element gets an attribute.
     pub(crate) fn add_element(&mut self, parent: NodeId, name: &str) -> Result<NodeId, EditError> {
         let node = self.document.add_element(parent, name)?;
         if self.level.counts_copies() {
-            self.count(node);
+            self.mark_changed(node);
         }
         Ok(node)
     }
 
-    /// A copy at the end of `parent`.
+    /// Appends a copy of `source` to `parent`.
     pub(crate) fn add_copy(
         &mut self,
         parent: NodeId,
@@ -98,51 +96,52 @@ impl<'d> Editor<'d> {
         let node = self.document.insert_copy(parent, None, source)?;
         self.dirty = true;
         if self.level.counts_copies() {
-            self.count(node);
+            self.mark_changed(node);
         }
         Ok(node)
     }
 
-    /// Makes an element what another one of its name is, attributes in order
-    /// and children included, by changes of what differs. A match is a child
-    /// of the same name and id.
-    pub(crate) fn become_like(
+    /// Makes an element equal to `source`, which has the same name, including its children and the
+    /// order of its attributes. Only the differences are edited. Children are matched by name and
+    /// ID.
+    pub(crate) fn make_equal(
         &mut self,
         node: NodeId,
-        wanted: NodeRef<'_>,
+        source: NodeRef<'_>,
     ) -> Result<(), EditError> {
-        let attrs = wanted.attrs().map(|attr| (attr.name, attr.value));
+        let attrs = source.attrs().map(|attr| (attr.name, attr.value));
         if self.document.replace_attrs(node, attrs)? {
-            self.count(node);
-        } else if has_values(wanted) {
-            self.say(node);
+            self.mark_changed(node);
+        } else if has_values(source) {
+            self.mark_stated(node);
         }
-        let plan = plan(self.node(node), wanted);
-        // As they stand: patchsets tell of deletions in the order in which they happen.
+        let matches = match_children(self.node(node), source);
+        // Go in document order, because a patchset lists deletions in the order in which they
+        // happen.
         let kept: BTreeMap<NodeId, NodeRef<'_>> =
-            plan.iter().filter_map(|(child, wanted)| Some(((*child)?, *wanted))).collect();
+            matches.iter().filter_map(|(child, source)| Some(((*child)?, *source))).collect();
         let children: Vec<NodeId> = self.node(node).children().map(NodeRef::id).collect();
         for child in children {
             match kept.get(&child) {
-                Some(wanted) if wanted.is_element() => self.become_like(child, *wanted)?,
+                Some(source) if source.is_element() => self.make_equal(child, *source)?,
                 Some(_) => {}
                 None => self.remove(child)?,
             }
         }
         let mut cursor = self.node(node).first_child().map(NodeRef::id);
-        for (child, wanted) in plan {
+        for (child, source) in matches {
             match child {
                 Some(child) if cursor == Some(child) => {
                     cursor = self.node(child).next_sibling().map(NodeRef::id);
                 }
                 Some(child) => {
                     if self.document.reorder(child, cursor)? {
-                        self.count(node);
+                        self.mark_changed(node);
                     }
                 }
                 None => {
-                    let new = self.document.insert_copy(node, cursor, wanted)?;
-                    self.count(new);
+                    let new = self.document.insert_copy(node, cursor, source)?;
+                    self.mark_changed(new);
                 }
             }
         }
@@ -150,42 +149,43 @@ impl<'d> Editor<'d> {
     }
 }
 
-/// Whether an element has more than an id.
+/// Whether an element has an attribute other than `id`.
 pub(crate) fn has_values(node: NodeRef<'_>) -> bool {
     node.attrs().any(|attr| attr.name != "id")
 }
 
-/// Takes character data out of what is new: a CIB has none.
+/// Removes the text nodes from everything that the open change created. A CIB has no text.
 pub(crate) fn strip_text(document: &mut Document) -> Result<(), EditError> {
     let Some(log) = document.changes() else { return Ok(()) };
     let new = log.created(document);
-    let inside = new.flat_map(|top| std::iter::once(top).chain(top.descendants()));
-    let texts: Vec<_> = inside.filter(|n| n.kind() == Kind::Text).map(NodeRef::id).collect();
+    let subtrees = new.flat_map(|top| std::iter::once(top).chain(top.descendants()));
+    let texts: Vec<_> = subtrees.filter(|n| n.kind() == Kind::Text).map(NodeRef::id).collect();
     texts.into_iter().try_for_each(|text| document.remove(text))
 }
 
-/// For each wanted child the old one that it is made of.
-fn plan<'w>(old: NodeRef<'_>, wanted: NodeRef<'w>) -> Vec<(Option<NodeId>, NodeRef<'w>)> {
-    let wanted: Vec<NodeRef<'w>> = wanted.children().filter(|n| n.kind() != Kind::Text).collect();
-    let now: Vec<NodeRef<'_>> = old.children().collect();
+/// Pairs each child of `source` with the existing child that it matches, if any.
+fn match_children<'w>(old: NodeRef<'_>, source: NodeRef<'w>) -> Vec<(Option<NodeId>, NodeRef<'w>)> {
+    let source: Vec<NodeRef<'w>> = source.children().filter(|n| n.kind() != Kind::Text).collect();
+    let existing: Vec<NodeRef<'_>> = old.children().collect();
     let is_same = |(old, new): (&NodeRef<'_>, &NodeRef<'_>)| key(*old) == key(*new);
-    if now.len() == wanted.len() && now.iter().zip(&wanted).all(is_same) {
-        return now.iter().zip(wanted).map(|(old, new)| (Some(old.id()), new)).collect();
+    if existing.len() == source.len() && existing.iter().zip(&source).all(is_same) {
+        return existing.iter().zip(source).map(|(old, new)| (Some(old.id()), new)).collect();
     }
     let mut by_key: BTreeMap<_, VecDeque<NodeId>> = BTreeMap::new();
-    for child in &now {
+    for child in &existing {
         by_key.entry(key(*child)).or_default().push_back(child.id());
     }
-    let mut old_of = |new| by_key.get_mut(&key(new)).and_then(VecDeque::pop_front);
-    wanted.into_iter().map(|new| (old_of(new), new)).collect()
+    let mut take_match = |new| by_key.get_mut(&key(new)).and_then(VecDeque::pop_front);
+    source.into_iter().map(|new| (take_match(new), new)).collect()
 }
 
-/// What makes two nodes the same one.
+/// Identifies a node among its siblings.
 fn key<'a>(node: NodeRef<'a>) -> (&'a str, Option<&'a str>, &'a str) {
     (node.name(), node.xml_id(), node.content())
 }
 
-/// Whether an element is the configuration or in it; a second one is none.
+/// Whether a node is the configuration section or inside it. A second `configuration` element does
+/// not count.
 pub(crate) fn is_configuration(node: NodeRef<'_>) -> bool {
     top_section(node).is_some_and(|top| {
         top.is("configuration")
@@ -193,10 +193,10 @@ pub(crate) fn is_configuration(node: NodeRef<'_>) -> bool {
     })
 }
 
-/// The child of the root that a node is or is in.
+/// The child of the root that is, or contains, this node.
 pub(crate) fn top_section(node: NodeRef<'_>) -> Option<NodeRef<'_>> {
-    let line = std::iter::successors(Some(node), |node| node.parent());
-    let mut line =
-        line.skip_while(|node| node.parent().is_some_and(|parent| parent.parent().is_some()));
-    line.next().filter(|node| node.parent().is_some())
+    let path = std::iter::successors(Some(node), |node| node.parent());
+    let mut path =
+        path.skip_while(|node| node.parent().is_some_and(|parent| parent.parent().is_some()));
+    path.next().filter(|node| node.parent().is_some())
 }

@@ -1,25 +1,24 @@
-//! The CIB: one document, its version, and the operations that change it.
+//! The CIB: its document, its version, and the operations that read and change it.
 //!
-//! [`Cib`] keeps the document and what is derived from it. A request is a
-//! [`Call`]; [`Cib::query`] and [`Cib::perform`] make an [`Outcome`] of it:
+//! A request is a [`Call`]. [`Cib::query`] and [`Cib::perform`] execute it and return an
+//! [`Outcome`]:
 //!
 //! ```text
-//! Call ──▶ operation ──▶ rights ──▶ version counted ──▶ patchset ──▶ stamps ──▶ schema ──▶ Outcome
-//!             │                                                                    │
-//!             └────────── refused at any step: the document is as before ──────────┘
+//! Call ──▶ operation ──▶ ACLs ──▶ version ──▶ patchset ──▶ stamps ──▶ schema ──▶ Outcome
+//!              │                                                        │
+//!              └───── a refusal at any step rolls the document back ────┘
 //! ```
 //!
 //! # Invariants
-//! - A refused request leaves the document as it was, byte for byte: every
-//!   change is made in an open change of the document that is rolled back.
-//! - Every node that carries out the same requests on the same document at the
-//!   same [`Level`] has the same document after each but for the stamps, which
-//!   digests leave out.
-//! - What a request costs follows what it changes, not the document: but for
-//!   searches without an id, and requests that bring a whole CIB.
+//! - A refused request leaves the document unchanged, byte for byte. Every edit is made inside an
+//!   open change of the document, which is rolled back.
+//! - Nodes that execute the same requests on the same document at the same feature set get the same
+//!   document, except for the stamps, which digests omit.
+//! - The cost of a request is proportional to what it changes, not to the size of the document. The
+//!   exceptions are searches without an ID and requests that contain a whole CIB.
 //!
-//! Everything in a call is hostile: from clients without rights, from peers,
-//! from files. Numbered requirements: `docs/spec/cib.md`.
+//! Everything in a call is untrusted: it comes from unprivileged clients, peers or files.
+//! `docs/spec/cib.md` has the numbered requirements.
 //!
 //! ```
 //! use cib::{Call, Cib, Operation};
@@ -31,7 +30,7 @@
 //! let outcome = cib.perform(&call);
 //! assert!(outcome.is_ok() && outcome.configuration_changed);
 //! assert_eq!(cib.version().to_string(), "0.2.0");
-//! // It is there already.
+//! // The node exists now, so a second request fails with EEXIST.
 //! assert_eq!(cib.perform(&call).code, pcmk_types::codes::LegacyCode(-17));
 //! ```
 
@@ -42,18 +41,21 @@ mod counting;
 mod document;
 mod editor;
 mod operations;
+mod outcome;
 mod schemas;
 mod score;
 mod section;
+mod skeleton;
 mod transaction;
 mod validity;
 mod version;
 
-pub use call::{Call, CallOptions, Operation, Outcome, Refresh};
+pub use call::{Call, CallOptions, Operation};
 pub use document::Cib;
 pub use ha_xml::patchset::Version;
+pub use outcome::{ChangedSections, Outcome};
 pub use schemas::{initial_feature_set, newest_schema, too_new, usable_schema};
-pub use score::expand_itself as increment_from_zero;
+pub use score::increment_from_zero;
 
 #[cfg(test)]
 mod tests;

@@ -1,13 +1,14 @@
-//! Values that add to what is there: `x++` and `x+=5`.
+//! Increments in attribute values: `x++` and `x+=5`.
 
 use pcmk_types::FeatureSet;
 use pcmk_types::score::{add_scores, increment_score, parse_score};
 
-/// What setting an attribute to `value` leads to: nothing for the value as it
-/// is. `old` is what it has; none: it has not been set.
+/// Evaluates `value` as an increment of the attribute `name`, whose current value is `old`. Returns
+/// `None` if the value is not an increment or the attribute is not set, in which case the value is
+/// stored literally.
 ///
-/// Source: `expand_plus_plus` in Pacemaker's lib/common/xml.c (2.1.5),
-/// `pcmk__xe_set_score` (2.1.9).
+/// Sources: `expand_plus_plus` in `lib/common/xml.c` of Pacemaker 2.1.5, and `pcmk__xe_set_score`
+/// of 2.1.9.
 pub(crate) fn expand(
     level: FeatureSet,
     name: &str,
@@ -15,20 +16,20 @@ pub(crate) fn expand(
     old: Option<&str>,
 ) -> Option<String> {
     let old = old?;
-    let how = value.strip_prefix(name)?.strip_prefix('+')?;
-    let add = match how.strip_prefix('=') {
+    let operator = value.strip_prefix(name)?.strip_prefix('+')?;
+    let add = match operator.strip_prefix('=') {
         Some(number) => parse_score(number).unwrap_or(0),
-        None if how.starts_with('+') => 1,
+        None if operator.starts_with('+') => 1,
         None => return None,
     };
     let sum = if level.edits_leniently() { increment_score } else { add_scores };
     Some(sum(parse_score(old).unwrap_or(0), add).to_string())
 }
 
-/// The result of an increment such as `value++` on an attribute that is not set,
-/// counted from 0; nothing if `value` is no increment. Pacemaker 2.1.7 and older
-/// apply this to whatever they find in the CIB.
-pub fn expand_itself(name: &str, value: &str) -> Option<String> {
+/// Evaluates an increment such as `value++` for an attribute that is not set, counting from 0.
+/// Returns `None` if `value` is not an increment. Pacemaker 2.1.7 and earlier do this for every
+/// value that they find in the CIB.
+pub fn increment_from_zero(name: &str, value: &str) -> Option<String> {
     expand(FeatureSet::LOWEST, name, value, Some("0"))
 }
 
@@ -54,6 +55,6 @@ mod tests {
         }
         assert_eq!(at(new, "x++", None), None);
         assert_eq!(at(FeatureSet::LOWEST, "x+=-5", Some("-INFINITY")).as_deref(), Some("-1000005"));
-        assert_eq!(expand_itself("x", "x+=7").as_deref(), Some("7"));
+        assert_eq!(increment_from_zero("x", "x+=7").as_deref(), Some("7"));
     }
 }

@@ -1,8 +1,8 @@
-//! Names of sections and where they are.
+//! Finds the sections of the CIB by name [CIB-3].
 
 use ha_xml::{Document, NodeRef};
 
-/// Sections below `configuration`, by Pacemaker's lib/common/cib.c.
+/// The sections inside `configuration`, from Pacemaker's `lib/common/cib.c`.
 const BELOW_CONFIGURATION: [&str; 10] = [
     "crm_config",
     "nodes",
@@ -16,64 +16,64 @@ const BELOW_CONFIGURATION: [&str; 10] = [
     "alerts",
 ];
 
-/// Where a section is.
+/// Where a section is in the CIB.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place {
-    /// The document's own element; also for `all`, and when nothing is said.
-    Whole,
-    /// A child of it.
-    Top,
-    /// A child of the configuration.
-    Configuration,
-    /// A name that is no section; operations then work on the whole document.
+pub(crate) enum Location {
+    /// The root element. This is also the meaning of `all`, and of no name.
+    Root,
+    /// A child of the root.
+    InRoot,
+    /// A child of `configuration`.
+    InConfiguration,
+    /// The name is not that of a section. Operations then apply to the whole document.
     Unknown,
 }
 
-pub(crate) fn place(section: Option<&str>) -> Place {
+pub(crate) fn location(section: Option<&str>) -> Location {
     match section {
-        None | Some("cib" | "all") => Place::Whole,
-        Some("configuration" | "status") => Place::Top,
-        Some(name) if BELOW_CONFIGURATION.contains(&name) => Place::Configuration,
-        Some(_) => Place::Unknown,
+        None | Some("cib" | "all") => Location::Root,
+        Some("configuration" | "status") => Location::InRoot,
+        Some(name) if BELOW_CONFIGURATION.contains(&name) => Location::InConfiguration,
+        Some(_) => Location::Unknown,
     }
 }
 
-/// The element of a section. Nothing when it is not there or there twice; the
-/// document's own element for a name that is no section.
+/// Finds a section's element. Returns `None` if it is missing or duplicated, and the root for an
+/// unknown name.
 pub(crate) fn find<'a>(document: &'a Document, section: Option<&str>) -> Option<NodeRef<'a>> {
     find_in(document.root(), section)
 }
 
-/// The same in a CIB that need not be a document's own element.
+/// Like [`find`], for a CIB that may be nested in another document, such as a request.
 pub(crate) fn find_in<'a>(root: NodeRef<'a>, section: Option<&str>) -> Option<NodeRef<'a>> {
-    match place(section) {
-        Place::Unknown => Some(root),
-        Place::Whole => Some(root).filter(|root| root.is("cib")),
+    match location(section) {
+        Location::Unknown => Some(root),
+        Location::Root => Some(root).filter(|root| root.is("cib")),
         _ if !root.is("cib") => None,
-        Place::Top => only(root.elements().filter(|child| Some(child.name()) == section)),
-        Place::Configuration => {
+        Location::InRoot => only(root.elements().filter(|child| Some(child.name()) == section)),
+        Location::InConfiguration => {
             let parts = root.elements().filter(|child| child.is("configuration"));
             only(parts.flat_map(NodeRef::elements).filter(|child| Some(child.name()) == section))
         }
     }
 }
 
-/// The parent of a section that is missing, where it may be made.
+/// The element in which a missing section would be created.
 pub(crate) fn parent<'a>(document: &'a Document, section: &str) -> Option<NodeRef<'a>> {
     let root = Some(document.root()).filter(|root| root.is("cib"));
-    match place(Some(section)) {
-        Place::Whole | Place::Unknown => None,
-        Place::Top => root,
-        Place::Configuration => root?.child("configuration"),
+    match location(Some(section)) {
+        Location::Root | Location::Unknown => None,
+        Location::InRoot => root,
+        Location::InConfiguration => root?.child("configuration"),
     }
 }
 
-/// Whether a missing section may be made, wherever its parent is.
+/// Whether the name is that of a section below the root, which can be created if it is missing.
 pub(crate) fn has_parent(section: &str) -> bool {
-    matches!(place(Some(section)), Place::Top | Place::Configuration)
+    matches!(location(Some(section)), Location::InRoot | Location::InConfiguration)
 }
 
-/// The one element; nothing for none and for several.
+/// The only element, or `None` if there are none or several.
 fn only<'a>(mut found: impl Iterator<Item = NodeRef<'a>>) -> Option<NodeRef<'a>> {
     let first = found.next()?;
     found.next().is_none().then_some(first)

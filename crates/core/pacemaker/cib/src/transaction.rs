@@ -1,8 +1,8 @@
-//! Transactions: several requests as one, all or nothing.
+//! Transactions: several requests that all take effect, or none.
 //!
-//! Each request is carried out and counted as if it came alone, on what those
-//! before it left; then the whole is counted once more. That is how 2.1.9
-//! comes to its version, and the version is in the digests.
+//! Each request is executed on the result of the previous ones, and increments the version as if it
+//! had been sent alone. The whole transaction then increments it once more. Pacemaker 2.1.9 does
+//! the same, and the versions must agree because digests include them.
 
 use std::cell::Cell;
 
@@ -10,18 +10,18 @@ use ha_xml::{NodeRef, Outer};
 use pcmk_types::codes::ReturnCode;
 
 use crate::access;
-use crate::call::{Call, CallOptions, Outcome, Refusal, errno};
+use crate::call::{Call, CallOptions};
 use crate::counting;
 use crate::document::Cib;
-use crate::validity::Judged;
+use crate::outcome::{Outcome, Refusal, errno};
+use crate::validity::ValidityUpdate;
 use crate::version::FIELDS;
 
-/// How many requests a transaction may have.
-const MOST: usize = 10_000;
+const MAX_REQUESTS: usize = 10_000;
 
 impl Cib {
-    /// Carries a transaction out: `<cib_transaction>` with a `<cib_command>`
-    /// for each request. The outer request says whose rights count.
+    /// Executes a `<cib_transaction>`, which has a `<cib_command>` for each request. The ACLs of
+    /// the outer request's user apply to all of them.
     pub(crate) fn commit_transaction(&mut self, call: &Call<'_>) -> Outcome {
         let mut undo = Vec::new();
         // The expressions of a transaction share twice the budget of a single one.
@@ -29,14 +29,16 @@ impl Cib {
         let budget = Cell::new(call.budget.map_or(steps, Cell::get));
         let call = &Call { budget: Some(&budget), ..*call };
         self.document.begin();
-        match self.all(call, &mut undo) {
+        match self.execute_all(call, &mut undo) {
             Ok(outcome) if !call.has(CallOptions::DRY_RUN) => {
                 let log = self.document.commit().expect("an open change");
                 Outcome { changed: !log.is_empty(), ..outcome }
             }
             result => {
                 self.document.rollback();
-                undo.into_iter().rev().for_each(|judged| drop(self.validity.follow(judged)));
+                undo.into_iter()
+                    .rev()
+                    .for_each(|validity_update| drop(self.validity.apply(validity_update)));
                 match result {
                     Ok(outcome) => Outcome { configuration_changed: false, ..outcome },
                     Err(refusal) => refusal.into(),
@@ -45,7 +47,13 @@ impl Cib {
         }
     }
 
-    fn all(&mut self, call: &Call<'_>, undo: &mut Vec<Judged>) -> Result<Outcome, Refusal> {
+    /// Executes all requests inside the open change. `undo` collects the updates that restore the
+    /// validation state after a rollback.
+    fn execute_all(
+        &mut self,
+        call: &Call<'_>,
+        undo: &mut Vec<ValidityUpdate>,
+    ) -> Result<Outcome, Refusal> {
         let Some(transaction) = call.input.filter(|input| input.is("cib_transaction")) else {
             return Err(Refusal::new(
                 ReturnCode::ERROR,
@@ -53,41 +61,43 @@ impl Cib {
             ));
         };
         let requests: Vec<_> = transaction.elements().filter(|r| r.is("cib_command")).collect();
-        if requests.len() > MOST {
-            let what =
-                format!("the transaction has {} requests; the limit is {MOST}", requests.len());
-            return Err(Refusal::new(errno::EMSGSIZE, what));
+        if requests.len() > MAX_REQUESTS {
+            let reason = format!(
+                "the transaction has {} requests; the limit is {MAX_REQUESTS}",
+                requests.len()
+            );
+            return Err(Refusal::new(errno::EMSGSIZE, reason));
         }
         for (number, request) in requests.into_iter().enumerate() {
-            self.one(call, request, undo).map_err(|refusal| {
+            self.execute_one(call, request, undo).map_err(|refusal| {
                 let reason =
                     format!("request {} of the transaction: {}", number + 1, refusal.reason);
                 Refusal { reason, answer: None, patch: None, ..refusal }
             })?;
         }
-        self.finish(call)
+        self.finish_transaction(call)
     }
 
-    /// One request, in a change inside of the open one.
-    fn one(
+    /// Executes one request in a change that is nested in the transaction's.
+    fn execute_one(
         &mut self,
         call: &Call<'_>,
         request: NodeRef<'_>,
-        undo: &mut Vec<Judged>,
+        undo: &mut Vec<ValidityUpdate>,
     ) -> Result<(), Refusal> {
         let inner = inner_call(call, request)?;
         let outer = self.open_inner();
-        match self.attempt(&inner) {
-            Ok(step) if inner.has(CallOptions::DRY_RUN) => {
-                drop(step);
+        match self.execute(&inner) {
+            Ok(change) if inner.has(CallOptions::DRY_RUN) => {
+                drop(change);
                 self.document.rollback();
                 self.document.begin();
                 self.document.end_inner(outer);
                 Ok(())
             }
-            Ok(step) => {
+            Ok(change) => {
                 self.document.end_inner(outer);
-                undo.push(self.validity.follow(step.judged));
+                undo.push(self.validity.apply(change.validity_update));
                 Ok(())
             }
             Err(refusal) => {
@@ -101,67 +111,66 @@ impl Cib {
         self.document.begin_inner().expect("the transaction's change is open")
     }
 
-    /// Whether the whole may be the user's by the permissions before the first
-    /// request, so that no request gives him rights for the next. What was
-    /// counted and stamped for each is not his doing.
-    fn permit_all(&self, call: &Call<'_>) -> Result<(), Refusal> {
+    /// [CIB-11] Authorizes the whole transaction with the permissions from before its first
+    /// request, so that no request can grant permissions for a later one.
+    fn authorize_all(&self, call: &Call<'_>) -> Result<(), Refusal> {
         if call.user.is_none() {
             return Ok(());
         }
-        let mut asked = self.document.clone();
+        // The version and stamps that each request updated are not the user's changes.
+        let mut unstamped = self.document.clone();
         let before = self.document.changes().expect("an open change").before().root();
-        let root = asked.root().id();
+        let root = unstamped.root().id();
         for name in FIELDS.into_iter().chain(counting::STAMPS) {
             match before.attr(name) {
                 Some(value) => {
-                    asked.set_attr(root, name, value)?;
+                    unstamped.set_attr(root, name, value)?;
                 }
                 None => {
-                    asked.remove_attr(root, name);
+                    unstamped.remove_attr(root, name);
                 }
             }
         }
-        let log = asked.changes().expect("an open change");
-        access::permit(log, &asked, call)
+        let log = unstamped.changes().expect("an open change");
+        access::authorize(log, &unstamped, call)
     }
 
-    /// Judges and counts the whole.
-    fn finish(&mut self, call: &Call<'_>) -> Result<Outcome, Refusal> {
-        self.permit_all(call)?;
+    /// Authorizes the transaction as a whole, and increments the version for it.
+    fn finish_transaction(&mut self, call: &Call<'_>) -> Result<Outcome, Refusal> {
+        self.authorize_all(call)?;
         self.check_limits(call)?;
         let log = self.document.changes().expect("an open change");
-        let net = counting::net(log, &self.document);
-        let mut outcome = Outcome::fine();
-        if net.any {
-            if call.counts {
-                counting::count(&mut self.document, net.configuration)?;
+        let effect = counting::net_effect(log, &self.document);
+        let mut outcome = Outcome::success();
+        if effect.any {
+            if call.increments_version {
+                counting::increment_version(&mut self.document, effect.configuration)?;
             }
             outcome.patch = self.patch(call, false);
         }
         let log = self.document.changes().expect("an open change");
         outcome.configuration_changed =
-            net.configuration || counting::belongs_on_disk(log, &self.document);
-        if net.configuration && !call.has(CallOptions::NO_MTIME) {
-            counting::stamp(&mut self.document, call)?;
+            effect.configuration || counting::belongs_on_disk(log, &self.document);
+        if effect.configuration && !call.has(CallOptions::NO_MTIME) {
+            counting::update_stamps(&mut self.document, call)?;
         }
         Ok(outcome)
     }
 }
 
-/// A request of a transaction as one of its own, with the outer one's rights
-/// and limits.
+/// Decodes one request of a transaction. It inherits the outer request's user and limits.
 fn inner_call<'a>(outer: &Call<'a>, request: NodeRef<'a>) -> Result<Call<'a>, Refusal> {
     let inner = Call::of_request(request, outer).ok_or_else(|| {
         let name: String = request.attr("cib_op").unwrap_or("").chars().take(40).collect();
         Refusal::new(errno::EINVAL, format!("unknown operation {name:?}"))
     })?;
-    if !inner.operation.fits_transaction() || request.attr("cib_host").is_some() {
+    if !inner.operation.is_allowed_in_transaction() || request.attr("cib_host").is_some() {
         let name = inner.operation.name();
-        let what =
+        let reason =
             format!("{name} is not allowed in a transaction, or is addressed to a single node");
-        return Err(Refusal::new(errno::EOPNOTSUPP, what));
+        return Err(Refusal::new(errno::EOPNOTSUPP, reason));
     }
-    let kept =
+    let inherited =
         if outer.has(CallOptions::NO_MTIME) { CallOptions::NO_MTIME } else { CallOptions::NONE };
-    Ok(Call { options: inner.options.with(kept), digests: false, ..inner })
+    Ok(Call { options: inner.options.union(inherited), wants_digest: false, ..inner })
 }

@@ -1,4 +1,4 @@
-//! The version of a CIB as the rules of operations read it.
+//! Reads a CIB's version as Pacemaker's operations do.
 
 use ha_xml::NodeRef;
 use ha_xml::patchset::Version;
@@ -7,25 +7,25 @@ use pcmk_types::number::clipped_integer;
 /// The attributes that hold the version.
 pub(crate) const FIELDS: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
 
-/// One number: nothing where it is missing, -1 where it is none.
+/// One part of the version: `None` if it is missing, and -1 if it is not a valid number.
 pub(crate) fn number(node: NodeRef<'_>, field: &str) -> Option<i32> {
     let value = node.attr(field)?;
     Some(clipped_integer(value).and_then(|number| i32::try_from(number).ok()).unwrap_or(-1))
 }
 
-/// The version, -1 for what is missing, as replacements are compared.
+/// The version by which replacements are compared. A missing part is -1.
 pub(crate) fn full_version(node: NodeRef<'_>) -> Version {
     Version(FIELDS.map(|field| number(node, field).unwrap_or(-1)))
 }
 
-/// Whether the epochs went backwards. A field that is missing counts as the
-/// one before it.
+/// Whether (`admin_epoch`, `epoch`) has decreased. A missing `admin_epoch` is 0, and a missing
+/// `epoch` takes the value of `admin_epoch`.
 pub(crate) fn went_backwards(before: NodeRef<'_>, after: NodeRef<'_>) -> bool {
-    let of = |node: NodeRef<'_>| {
+    let epochs = |node: NodeRef<'_>| {
         let admin = number(node, FIELDS[0]).unwrap_or(0);
         (admin, number(node, FIELDS[1]).unwrap_or(admin))
     };
-    of(before) > of(after)
+    epochs(before) > epochs(after)
 }
 
 #[cfg(test)]

@@ -1,64 +1,63 @@
-//! What a user may do with each element, for who shows it.
+//! A user's access to every element of a document, for `cibadmin --show-access`.
 
 use ha_xml::{Document, NodeId, NodeRef};
 
-use crate::acl::marks::{Line, Marks, Standing, TooCostly};
+use crate::acl::marks::{Evaluator, MatchState, TooCostly, WriteAccess};
 use crate::acl::rules::Acl;
 use crate::acl::view::is_readable;
 
-/// What a user may do with an element.
+/// A user's access to one element.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// Nothing: it is not there for him.
+    /// The element is hidden from the user.
     Denied,
-    /// See it.
     Readable,
-    /// See and change it.
     Writable,
 }
 
 impl Acl {
-    /// What this user may do with each element, in document order; nothing
-    /// when his permissions cannot be worked out (see the crate's header).
+    /// Returns the user's access to each element, in document order. Returns `None` if the
+    /// permissions exceed the limits on their evaluation.
     pub fn access(&self, doc: &Document) -> Option<Vec<(NodeId, Access)>> {
-        let marks = Marks::of(self, doc).ok()?;
-        accesses(&marks).ok()
+        let evaluator = Evaluator::new(self, doc).ok()?;
+        element_access(&evaluator).ok()
     }
 }
 
-/// An element around the one that is looked at.
-struct Around {
+/// An ancestor of the current element, with what its children inherit from it.
+struct Ancestor {
     node: NodeId,
-    line: Line,
+    state: MatchState,
     readable: bool,
-    standing: Standing,
+    write_access: WriteAccess,
 }
 
-fn accesses(marks: &Marks<'_>) -> Result<Vec<(NodeId, Access)>, TooCostly> {
-    let mut all = Vec::new();
-    let mut around: Vec<Around> = Vec::new();
-    let root = marks.doc.root();
+fn element_access(evaluator: &Evaluator<'_>) -> Result<Vec<(NodeId, Access)>, TooCostly> {
+    let mut result = Vec::new();
+    let mut ancestors: Vec<Ancestor> = Vec::new();
+    let root = evaluator.doc.root();
     for node in std::iter::once(root).chain(root.descendants()).filter(|node| node.is_element()) {
-        let up = node.parent().map(NodeRef::id);
-        while around.last().is_some_and(|above| Some(above.node) != up) {
-            around.pop();
+        let parent_id = node.parent().map(NodeRef::id);
+        while ancestors.last().is_some_and(|parent| Some(parent.node) != parent_id) {
+            ancestors.pop();
         }
-        let (line, own) = match around.last() {
-            Some(above) => marks.enter(&above.line, node)?,
-            None => marks.enter(&marks.start(), node)?,
+        let (state, direct) = match ancestors.last() {
+            Some(parent) => evaluator.enter(&parent.state, node)?,
+            None => evaluator.enter(&evaluator.initial_state(), node)?,
         };
-        let above = around.last();
-        let readable = is_readable(own, above.is_some_and(|above| above.readable));
-        let standing = above.map_or(Standing::Unsaid, |above| above.standing).below(own);
-        let access = match standing {
+        let parent = ancestors.last();
+        let readable = is_readable(direct, parent.is_some_and(|parent| parent.readable));
+        let write_access =
+            parent.map_or(WriteAccess::Unspecified, |parent| parent.write_access).for_child(direct);
+        let access = match write_access {
             _ if !readable => Access::Denied,
-            Standing::Writable => Access::Writable,
-            Standing::Unsaid | Standing::Denied(_) => Access::Readable,
+            WriteAccess::Writable => Access::Writable,
+            WriteAccess::Unspecified | WriteAccess::Denied(_) => Access::Readable,
         };
-        all.push((node.id(), access));
-        around.push(Around { node: node.id(), line, readable, standing });
+        result.push((node.id(), access));
+        ancestors.push(Ancestor { node: node.id(), state, readable, write_access });
     }
-    Ok(all)
+    Ok(result)
 }
 
 #[cfg(test)]
@@ -79,14 +78,14 @@ mod tests {
         )
         .expect("well-formed");
         let access = Acl::of(&doc, "tony", &[]).access(&doc).expect("cheap");
-        let told = |name: &str| {
+        let access_of = |name: &str| {
             access.iter().find(|(node, _)| doc.node(*node).is(name)).map(|(_, access)| *access)
         };
-        assert_eq!(told("cib"), Some(Access::Readable));
-        assert_eq!(told("nodes"), Some(Access::Denied));
-        assert_eq!(told("node"), Some(Access::Writable));
-        assert_eq!(told("primitive"), Some(Access::Writable));
-        assert_eq!(told("acls"), Some(Access::Readable));
+        assert_eq!(access_of("cib"), Some(Access::Readable));
+        assert_eq!(access_of("nodes"), Some(Access::Denied));
+        assert_eq!(access_of("node"), Some(Access::Writable));
+        assert_eq!(access_of("primitive"), Some(Access::Writable));
+        assert_eq!(access_of("acls"), Some(Access::Readable));
         let other = Acl::of(&doc, "other", &[]).access(&doc).expect("cheap");
         assert!(other.iter().all(|(_, access)| *access == Access::Denied));
     }

@@ -1,14 +1,14 @@
-//! Which element of a document is which of the one before.
+//! Matches the nodes of a changed document with those of the document before the change.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ha_xml::{Changes, Document, NodeId, NodeRef};
 
-/// Nodes before and after that are the same one.
-pub(crate) type Same<'a> = Vec<(NodeRef<'a>, NodeRef<'a>)>;
+/// Pairs of an old node and the new node that corresponds to it.
+pub(crate) type MatchedPairs<'a> = Vec<(NodeRef<'a>, NodeRef<'a>)>;
 
-/// What tells a child from its siblings: the name and the id of an element, the
-/// content of others.
+/// Identifies a node among its siblings: an element by its name and ID, and any other node by its
+/// content.
 type Key<'a> = (&'a str, Option<&'a str>);
 
 fn key(node: NodeRef<'_>) -> Key<'_> {
@@ -19,56 +19,58 @@ fn key(node: NodeRef<'_>) -> Key<'_> {
     }
 }
 
-/// Pairs the children of an element with those that it had: those without a
-/// partner before and after, and the pairs in the order before.
-pub(crate) fn pair<'a>(
+/// Matches an element's old children with its new ones. Siblings with the same key are matched in
+/// order.
+///
+/// Returns the deleted children, the created children, and the matched pairs in their old order.
+pub(crate) fn match_children<'a>(
     before: impl IntoIterator<Item = NodeRef<'a>>,
     after: impl IntoIterator<Item = NodeRef<'a>>,
-) -> (Vec<NodeRef<'a>>, Vec<NodeRef<'a>>, Same<'a>) {
-    let mut waiting: BTreeMap<Key<'a>, VecDeque<NodeRef<'a>>> = BTreeMap::new();
+) -> (Vec<NodeRef<'a>>, Vec<NodeRef<'a>>, MatchedPairs<'a>) {
+    let mut unmatched: BTreeMap<Key<'a>, VecDeque<NodeRef<'a>>> = BTreeMap::new();
     let mut order = Vec::new();
     for node in after {
-        waiting.entry(key(node)).or_default().push_back(node);
+        unmatched.entry(key(node)).or_default().push_back(node);
         order.push(node);
     }
-    let (mut gone, mut same, mut taken) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let (mut deleted, mut matched, mut matched_ids) = (Vec::new(), Vec::new(), BTreeSet::new());
     for node in before {
-        match waiting.get_mut(&key(node)).and_then(VecDeque::pop_front) {
+        match unmatched.get_mut(&key(node)).and_then(VecDeque::pop_front) {
             Some(partner) => {
-                taken.insert(partner.id());
-                same.push((node, partner));
+                matched_ids.insert(partner.id());
+                matched.push((node, partner));
             }
-            None => gone.push(node),
+            None => deleted.push(node),
         }
     }
-    order.retain(|node| !taken.contains(&node.id()));
-    (gone, order, same)
+    order.retain(|node| !matched_ids.contains(&node.id()));
+    (deleted, order, matched)
 }
 
-/// The first attribute that one has and the other has not, or with another
-/// value. Their order means nothing.
-pub(crate) fn attr_that_differs<'a>(old: NodeRef<'a>, new: NodeRef<'a>) -> Option<&'a str> {
+/// The name of the first attribute that was added, changed or removed. The order of attributes is
+/// ignored.
+pub(crate) fn first_changed_attr<'a>(old: NodeRef<'a>, new: NodeRef<'a>) -> Option<&'a str> {
     let changed = new.attrs().find(|attr| old.attr(attr.name) != Some(attr.value));
-    let gone = || old.attrs().find(|attr| new.attr(attr.name).is_none());
-    changed.or_else(gone).map(|attr| attr.name)
+    let deleted = || old.attrs().find(|attr| new.attr(attr.name).is_none());
+    changed.or_else(deleted).map(|attr| attr.name)
 }
 
-/// What the log of a change has as gone and new, where one element that is
-/// gone and a new one in the same place are one that was replaced.
-pub(crate) struct Pairs<'a> {
-    pub(crate) gone: Vec<NodeRef<'a>>,
-    pub(crate) new: Vec<NodeRef<'a>>,
-    pub(crate) replaced: Same<'a>,
+/// The deletions and creations of a change log. A deleted node and a created node with the same
+/// parent and key count as one replaced node.
+pub(crate) struct NetChanges<'a> {
+    pub(crate) deleted: Vec<NodeRef<'a>>,
+    pub(crate) created: Vec<NodeRef<'a>>,
+    pub(crate) replaced: MatchedPairs<'a>,
 }
 
-impl<'a> Pairs<'a> {
-    pub(crate) fn of(changes: &'a Changes, after: &'a Document) -> Self {
+impl<'a> NetChanges<'a> {
+    pub(crate) fn new(changes: &'a Changes, after: &'a Document) -> Self {
         let removed: BTreeSet<NodeId> = changes.deleted().map(NodeRef::id).collect();
         let mut by_parent: BTreeMap<NodeId, (Vec<NodeRef<'a>>, Vec<NodeRef<'a>>)> = BTreeMap::new();
         for old in changes.deleted() {
             let Some(parent) = old.parent() else { continue };
-            // What went with the element around it is not looked at.
-            if !old.ancestors().any(|above| removed.contains(&above.id())) {
+            // A node that was deleted together with an ancestor is not checked [ACL-3].
+            if !old.ancestors().any(|ancestor| removed.contains(&ancestor.id())) {
                 by_parent.entry(parent.id()).or_default().0.push(old);
             }
         }
@@ -77,26 +79,29 @@ impl<'a> Pairs<'a> {
                 by_parent.entry(parent.id()).or_default().1.push(new);
             }
         }
-        let mut pairs = Self { gone: Vec::new(), new: Vec::new(), replaced: Vec::new() };
+        let mut pairs = Self { deleted: Vec::new(), created: Vec::new(), replaced: Vec::new() };
         for (old, new) in by_parent.into_values() {
-            let (gone, new, same) = pair(old, new);
-            pairs.gone.extend(gone);
-            pairs.new.extend(new);
-            pairs.replaced.extend(same);
+            let (deleted, new, matched) = match_children(old, new);
+            pairs.deleted.extend(deleted);
+            pairs.created.extend(new);
+            pairs.replaced.extend(matched);
         }
         pairs
     }
 
-    /// The children of a surviving element that are in both, by the order
-    /// before.
-    pub(crate) fn children(&self, old: NodeRef<'a>, new: NodeRef<'a>) -> Same<'a> {
+    /// The children that an element has both before and after the change, in their old order.
+    pub(crate) fn surviving_children(
+        &self,
+        old: NodeRef<'a>,
+        new: NodeRef<'a>,
+    ) -> MatchedPairs<'a> {
         let replaced: BTreeMap<NodeId, NodeRef<'a>> =
             self.replaced.iter().map(|(old, new)| (old.id(), *new)).collect();
-        let left: BTreeMap<NodeId, NodeRef<'a>> =
+        let remaining: BTreeMap<NodeId, NodeRef<'a>> =
             new.children().map(|child| (child.id(), child)).collect();
-        let of = |child: NodeRef<'a>| {
-            replaced.get(&child.id()).or_else(|| left.get(&child.id())).copied()
+        let counterpart = |child: NodeRef<'a>| {
+            replaced.get(&child.id()).or_else(|| remaining.get(&child.id())).copied()
         };
-        old.children().filter_map(|child| Some((child, of(child)?))).collect()
+        old.children().filter_map(|child| Some((child, counterpart(child)?))).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! Whether the cluster restricts a user.
+//! Decides whether ACLs apply to a user, from the user's name and the `enable-acl` option.
 
 use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
@@ -6,27 +6,24 @@ use pcmk_types::options::cluster::ENABLE_ACL;
 use pcmk_types::score::parse_score;
 use sansio::mutant;
 
-/// Who is never restricted.
-const PRIVILEGED: [&str; 2] = ["root", "hacluster"];
+/// The users to whom ACLs never apply.
+const PRIVILEGED_USERS: [&str; 2] = ["root", "hacluster"];
 
-/// The set of options that counts before all others.
-const FIRST_SET: &str = "cib-bootstrap-options";
+/// The property set that takes precedence over all others.
+const BOOTSTRAP_SET: &str = "cib-bootstrap-options";
 
-/// [ACL-1] Whether what this user asks for is to be held against the
-/// permissions of the document: `enable-acl` is true in it, and he is neither
-/// root nor hacluster nor nobody at all (a daemon's own request).
+/// [ACL-1] Whether ACLs apply to a user: `enable-acl` is true in the document, and the user is not
+/// [privileged](is_privileged).
 ///
-/// Source: Pacemaker's `lib/common/acl.c` and `lib/cib/cib_utils.c`. A property
-/// set with a rule needs the time to be judged; here it can switch the lists on
-/// and never off.
-pub fn needed(doc: &Document, user: &str) -> bool {
-    let named_alike = mutant::active("ACL-1/weaken") && user.starts_with("root");
-    !(is_privileged(user) || named_alike) && is_enabled(doc) && !mutant::active("ACL-1/remove")
+/// Source: Pacemaker's `lib/common/acl.c` and `lib/cib/cib_utils.c`.
+pub fn is_required(doc: &Document, user: &str) -> bool {
+    let resembles_root = mutant::active("ACL-1/weaken") && user.starts_with("root");
+    !(is_privileged(user) || resembles_root) && is_enabled(doc) && !mutant::active("ACL-1/remove")
 }
 
-/// Whether a user is exempt from access control. The empty name is a daemon's.
+/// Whether a user is exempt from access control. A daemon's own request has an empty user name.
 pub fn is_privileged(user: &str) -> bool {
-    user.is_empty() || PRIVILEGED.contains(&user)
+    user.is_empty() || PRIVILEGED_USERS.contains(&user)
 }
 
 pub(crate) fn is_enabled(doc: &Document) -> bool {
@@ -36,43 +33,47 @@ pub(crate) fn is_enabled(doc: &Document) -> bool {
     };
     let sets: Vec<NodeRef<'_>> =
         options.elements().filter(|set| set.is("cluster_property_set")).collect();
-    let mut decided = None;
-    let mut maybe = false;
-    for set in in_order(doc, &sets) {
-        let Some(value) = value_in(doc, set) else { continue };
+    let mut unconditional = None;
+    let mut is_enabled_by_rule = false;
+    for set in by_precedence(doc, &sets) {
+        let Some(value) = enable_acl_value(doc, set) else { continue };
+        // Rules are not evaluated, because they can depend on the time. To fail safe, a set with a
+        // rule can enable ACLs but never disable them.
         if set.child("rule").is_some() {
-            maybe |= is_true(value);
-        } else if decided.is_none() {
-            decided = Some(is_true(value));
+            is_enabled_by_rule |= is_true(value);
+        } else if unconditional.is_none() {
+            unconditional = Some(is_true(value));
         }
     }
-    maybe || decided.unwrap_or_else(|| ENABLE_ACL.boolean(None))
+    is_enabled_by_rule || unconditional.unwrap_or_else(|| ENABLE_ACL.boolean(None))
 }
 
-/// The set of the installer, then by falling score, then as they stand.
-fn in_order<'a>(doc: &'a Document, sets: &[NodeRef<'a>]) -> Vec<NodeRef<'a>> {
-    let mut sets: Vec<_> = sets.iter().map(|set| referred(doc, *set)).collect();
+/// Sorts property sets by precedence: `cib-bootstrap-options` first, then by descending score, then
+/// in document order.
+fn by_precedence<'a>(doc: &'a Document, sets: &[NodeRef<'a>]) -> Vec<NodeRef<'a>> {
+    let mut sets: Vec<_> = sets.iter().map(|set| resolve_id_ref(doc, *set)).collect();
     sets.sort_by_key(|set| {
         let score = set.attr("score").and_then(parse_score).unwrap_or(0);
-        (set.xml_id() != Some(FIRST_SET), std::cmp::Reverse(score))
+        (set.xml_id() != Some(BOOTSTRAP_SET), std::cmp::Reverse(score))
     });
     sets
 }
 
-fn value_in<'a>(doc: &'a Document, set: NodeRef<'a>) -> Option<&'a str> {
-    // Before 1.0 the pairs stood in an element of their own.
+/// The value that a property set gives to `enable-acl`.
+fn enable_acl_value<'a>(doc: &'a Document, set: NodeRef<'a>) -> Option<&'a str> {
+    // Before Pacemaker 1.0, the pairs were wrapped in an `attributes` element.
     let pairs = set.child("attributes").unwrap_or(set);
     let pairs = pairs.elements().filter(|pair| pair.is("nvpair"));
-    let mut named = pairs.map(|pair| (pair, referred(doc, pair))).filter(|(pair, target)| {
+    let mut named = pairs.map(|pair| (pair, resolve_id_ref(doc, pair))).filter(|(pair, target)| {
         pair.attr("name").or_else(|| target.attr("name")) == Some(ENABLE_ACL.name())
     });
     named.find_map(|(_, target)| target.attr("value"))
 }
 
-/// The element that an `id-ref` stands for, or the element itself.
-fn referred<'a>(doc: &'a Document, node: NodeRef<'a>) -> NodeRef<'a> {
+/// The element that `node` refers to with `id-ref`, or `node` itself if there is none.
+fn resolve_id_ref<'a>(doc: &'a Document, node: NodeRef<'a>) -> NodeRef<'a> {
     let Some(id) = node.attr("id-ref") else { return node };
     let all = std::iter::once(doc.root()).chain(doc.root().descendants());
-    let mut same = all.filter(|other| other.is(node.name()) && other.xml_id() == Some(id));
-    same.next().unwrap_or(node)
+    let mut targets = all.filter(|other| other.is(node.name()) && other.xml_id() == Some(id));
+    targets.next().unwrap_or(node)
 }

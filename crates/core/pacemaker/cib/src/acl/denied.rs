@@ -1,43 +1,39 @@
-//! Why a change is refused.
+//! The error for a change that the ACLs do not allow.
 
 use std::fmt;
 
-/// What of a change is not permitted.
+/// The part of a change that was denied.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[deprecated = "later:Act=DeniedAction"]
 pub enum Act {
-    /// A new element, comment or text.
+    /// Creating an element, a comment or text.
     Create,
-    /// An element or comment that is gone.
+    /// Deleting an element or a comment.
     Delete,
-    /// Another value of this attribute, or the attribute at all, or no more.
-    Change {
-        /// Its name.
-        attribute: String,
-    },
-    /// An attribute by which the element comes under a permission that denies.
-    Hide {
-        /// Its name.
-        attribute: String,
-    },
-    /// Another place among its siblings.
+    /// Adding, changing or removing an attribute.
+    Change { attribute: String },
+    /// Changing an attribute so that a `deny` permission would apply to the element.
+    Hide { attribute: String },
+    /// Moving a node among its siblings.
     Move,
-    /// Nothing is, as the permissions cannot be worked out: too many, or too
-    /// costly on this document.
+    /// Every change is denied, because the user's permissions are too many or too costly to
+    /// evaluate on this document.
+    #[deprecated = "later:Anything=Everything"]
     Anything,
 }
 
-/// A change that is refused, and by what.
+/// A change that the ACLs do not allow.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[deprecated = "later:Denied=AccessDenied"]
 pub struct Denied {
-    /// Whose change.
     pub user: String,
-    /// What was not permitted.
+    #[deprecated = "later:act=action"]
     pub act: Act,
-    /// On what, as a path of the document before (of the one after for what is
-    /// new).
+    /// The path of the affected node in the old document, or in the new one if the node was
+    /// created.
     pub path: String,
-    /// The permission that denies, by its id and the role's; none when there is
-    /// no permission that allows.
+    /// The `deny` permission that applies, identified by its ID and its role's ID, or the limit
+    /// that was exceeded. `None` means that no permission allows the action.
     pub rule: Option<String>,
 }
 

@@ -1,240 +1,252 @@
-//! Whether a change may be a user's.
+//! Checks a change against a user's permissions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::{Changes, Document, Kind, NodeId, NodeRef};
 use sansio::mutant;
 
-use crate::acl::compare::{Pairs, attr_that_differs, pair};
+use crate::acl::compare::{NetChanges, first_changed_attr, match_children};
 use crate::acl::denied::{Act, Denied};
-use crate::acl::marks::{Marks, Own, Standing, TooCostly};
+use crate::acl::marks::{DirectPermissions, Evaluator, TooCostly, WriteAccess};
 use crate::acl::rules::Acl;
 
 impl Acl {
-    /// Whether this change may be the user's, who has the permissions that the
-    /// document before gave him. `changes` is the log of the change, `after`
-    /// the document that has it.
+    /// Checks whether the user may make a change. `self` must come from the document before the
+    /// change, `changes` is the change's log, and `after` is the resulting document.
     ///
-    /// What counts is what has become of the document:
-    /// - a new element needs permission to write on it or around it, in the
-    ///   document after; one that has nothing but an id, and is not of `acls`,
-    ///   needs none from who has any permission, and its content is looked at
-    ///   by itself;
-    /// - another set of attributes needs permission to write the element in the
-    ///   document before, and must not put it under one that denies;
-    /// - an element that is gone needs permission to write it; what was in it
-    ///   is not looked at;
-    /// - the elements that he may not write keep their order.
+    /// Only the effect on the document matters:
+    /// - A created element must be writable in the new document. A user who has any permission may
+    ///   also create an element that has only an ID, except in `acls`. Its children are checked
+    ///   separately.
+    /// - An element whose attributes change must have been writable in the old document, and must
+    ///   not fall under a `deny` in the new one.
+    /// - A deleted element must have been writable. Its descendants are not checked.
+    /// - Elements that the user may not write must keep their relative order.
     ///
     /// # Errors
-    /// What is not permitted first, in the order gone, new, changed, moved.
+    /// The first violation. Deletions are checked first, then creations, modifications and moves.
+    #[deprecated = "later:judge=check_changes"]
     pub fn judge(&self, after: &Document, changes: &Changes) -> Result<(), Denied> {
-        let judge = Judge::of(self, changes.before(), after)?;
-        judge.everything(changes).map_err(|refusal| judge.denied(refusal))
+        let checker = ChangeChecker::new(self, changes.before(), after)?;
+        checker.check_log(changes).map_err(|violation| checker.to_error(violation))
     }
 
-    /// The same for a document that was replaced as a whole.
+    /// Checks the replacement of a whole document, for which there is no change log.
     ///
     /// # Errors
-    /// As [`Acl::judge`].
+    /// The first violation, under the same rules as for a logged change.
+    #[deprecated = "later:judge_replaced=check_replacement"]
     pub fn judge_replaced(&self, before: &Document, after: &Document) -> Result<(), Denied> {
-        let judge = Judge::of(self, before, after)?;
+        let checker = ChangeChecker::new(self, before, after)?;
         let (old, new) = (before.root(), after.root());
         let outcome = if old.name() == new.name() && old.xml_id() == new.xml_id() {
-            judge.difference(old, new)
+            checker.check_subtree(old, new)
         } else {
-            judge.deletion(old).and_then(|()| judge.creation(new, None))
+            checker.check_deletion(old).and_then(|()| checker.check_creation(new, None))
         };
-        outcome.map_err(|refusal| judge.denied(refusal))
+        outcome.map_err(|violation| checker.to_error(violation))
     }
 }
 
-struct Judge<'a> {
+/// A user's permissions, evaluated on the documents before and after a change.
+struct ChangeChecker<'a> {
     acl: &'a Acl,
-    before: Marks<'a>,
-    after: Marks<'a>,
+    before: Evaluator<'a>,
+    after: Evaluator<'a>,
 }
 
-/// What is refused, before it is put into words.
-enum Refusal<'a> {
-    Costly,
-    Act(Act, NodeRef<'a>, Option<usize>),
+/// A failed check, before it is turned into an error with paths and labels.
+enum Violation<'a> {
+    TooCostly,
+    /// The action, the affected node, and the index of the `deny` permission if there is one.
+    Forbidden(Act, NodeRef<'a>, Option<usize>),
 }
 
-type Verdict<'a> = Result<(), Refusal<'a>>;
+type CheckResult<'a> = Result<(), Violation<'a>>;
 
-impl From<TooCostly> for Refusal<'_> {
+impl From<TooCostly> for Violation<'_> {
     fn from(_: TooCostly) -> Self {
-        Self::Costly
+        Self::TooCostly
     }
 }
 
-impl<'a> Judge<'a> {
-    fn of(acl: &'a Acl, before: &'a Document, after: &'a Document) -> Result<Self, Denied> {
-        let costly = |_| costly(acl);
-        let before = Marks::of(acl, before).map_err(costly)?;
-        let after = Marks::of(acl, after).map_err(costly)?;
+impl<'a> ChangeChecker<'a> {
+    fn new(acl: &'a Acl, before: &'a Document, after: &'a Document) -> Result<Self, Denied> {
+        let too_costly = |_| too_costly(acl);
+        let before = Evaluator::new(acl, before).map_err(too_costly)?;
+        let after = Evaluator::new(acl, after).map_err(too_costly)?;
         Ok(Self { acl, before, after })
     }
 
-    fn denied(&self, refusal: Refusal<'_>) -> Denied {
-        match refusal {
-            Refusal::Costly => costly(self.acl),
-            Refusal::Act(act, node, rule) => {
-                let rule = rule.map(|at| format!("{} denies it", self.acl.rules[at].label));
+    fn to_error(&self, violation: Violation<'_>) -> Denied {
+        match violation {
+            Violation::TooCostly => too_costly(self.acl),
+            Violation::Forbidden(act, node, rule) => {
+                let rule =
+                    rule.map(|index| format!("{} denies it", self.acl.permissions[index].label));
                 Denied { user: self.acl.user.clone(), act, path: node.path(), rule }
             }
         }
     }
 
-    fn everything(&self, changes: &'a Changes) -> Verdict<'a> {
+    fn check_log(&self, changes: &'a Changes) -> CheckResult<'a> {
         let (before, after) = (self.before.doc, self.after.doc);
-        let pairs = Pairs::of(changes, after);
-        for old in &pairs.gone {
-            self.deletion(*old)?;
+        let pairs = NetChanges::new(changes, after);
+        for old in &pairs.deleted {
+            self.check_deletion(*old)?;
         }
-        for new in &pairs.new {
-            let parent = new.parent().map(|up| before.node(up.id()));
-            self.creation(*new, parent)?;
+        for new in &pairs.created {
+            let parent = new.parent().map(|ancestor| before.node(ancestor.id()));
+            self.check_creation(*new, parent)?;
         }
         for (old, new) in &pairs.replaced {
-            self.difference(*old, *new)?;
+            self.check_subtree(*old, *new)?;
         }
         for new in changes.with_attrs_changed(after) {
-            self.attributes(before.node(new.id()), new)?;
+            self.check_attributes(before.node(new.id()), new)?;
         }
         let mut parents: BTreeSet<NodeId> = BTreeSet::new();
         let moved = changes.moved(after).chain(pairs.replaced.iter().map(|(_, new)| *new));
         parents.extend(moved.filter_map(NodeRef::parent).map(NodeRef::id));
         for parent in parents {
-            let children = pairs.children(before.node(parent), after.node(parent));
-            self.order(&children)?;
+            let children = pairs.surviving_children(before.node(parent), after.node(parent));
+            self.check_order(&children)?;
         }
         Ok(())
     }
 
-    /// An element of the document before and what has become of it.
-    fn difference(&self, old: NodeRef<'a>, new: NodeRef<'a>) -> Verdict<'a> {
-        let mut open = vec![(old, new)];
-        while let Some((old, new)) = open.pop() {
-            self.attributes(old, new)?;
-            let (gone, created, same) = pair(old.children(), new.children());
-            for node in gone {
-                self.deletion(node)?;
+    /// Checks all differences between an old element and its replacement, including their
+    /// descendants.
+    fn check_subtree(&self, old: NodeRef<'a>, new: NodeRef<'a>) -> CheckResult<'a> {
+        let mut stack = vec![(old, new)];
+        while let Some((old, new)) = stack.pop() {
+            self.check_attributes(old, new)?;
+            let (deleted, created, matched) = match_children(old.children(), new.children());
+            for node in deleted {
+                self.check_deletion(node)?;
             }
             for node in created {
-                self.creation(node, Some(old))?;
+                self.check_creation(node, Some(old))?;
             }
-            self.order(&same)?;
-            open.extend(same.into_iter().filter(|(old, _)| old.is_element()));
+            self.check_order(&matched)?;
+            stack.extend(matched.into_iter().filter(|(old, _)| old.is_element()));
         }
         Ok(())
     }
 
-    /// [ACL-3] An element that is gone. What was in it goes with it, as in the
-    /// reference: who may write it may also write it anew without that.
-    fn deletion(&self, old: NodeRef<'a>) -> Verdict<'a> {
-        match self.before.standing(old)? {
-            Standing::Writable => Ok(()),
+    /// [ACL-3] A deleted node must have been writable. As in Pacemaker, its descendants are not
+    /// checked: a user who may write an element may also write it again without them.
+    fn check_deletion(&self, old: NodeRef<'a>) -> CheckResult<'a> {
+        match self.before.write_access(old)? {
+            WriteAccess::Writable => Ok(()),
             _ if mutant::active("ACL-3/remove") => Ok(()),
-            Standing::Unsaid if mutant::active("ACL-3/weaken") => Ok(()),
-            Standing::Unsaid => Err(Refusal::Act(Act::Delete, old, None)),
-            Standing::Denied(rule) => Err(Refusal::Act(Act::Delete, old, Some(rule))),
+            WriteAccess::Unspecified if mutant::active("ACL-3/weaken") => Ok(()),
+            WriteAccess::Unspecified => Err(Violation::Forbidden(Act::Delete, old, None)),
+            WriteAccess::Denied(rule) => Err(Violation::Forbidden(Act::Delete, old, Some(rule))),
         }
     }
 
-    /// [ACL-4] Attributes of an element that was there.
-    fn attributes(&self, old: NodeRef<'a>, new: NodeRef<'a>) -> Verdict<'a> {
-        let Some(name) = attr_that_differs(old, new) else { return Ok(()) };
+    /// [ACL-4] Checks the attribute changes of an element that exists in both documents.
+    fn check_attributes(&self, old: NodeRef<'a>, new: NodeRef<'a>) -> CheckResult<'a> {
+        let Some(name) = first_changed_attr(old, new) else { return Ok(()) };
         let attribute = name.to_owned();
-        match self.before.standing(old)? {
-            Standing::Writable => {}
+        // The old state decides. Otherwise a user who may write `//nvpair[@name='x']` could take
+        // over any pair by renaming it to `x`.
+        match self.before.write_access(old)? {
+            WriteAccess::Writable => {}
             _ if mutant::active("ACL-4/remove") => {}
-            Standing::Unsaid => return Err(Refusal::Act(Act::Change { attribute }, old, None)),
-            Standing::Denied(rule) => {
-                return Err(Refusal::Act(Act::Change { attribute }, old, Some(rule)));
+            WriteAccess::Unspecified => {
+                return Err(Violation::Forbidden(Act::Change { attribute }, old, None));
+            }
+            WriteAccess::Denied(rule) => {
+                return Err(Violation::Forbidden(Act::Change { attribute }, old, Some(rule)));
             }
         }
-        match self.after.standing(new)? {
-            Standing::Denied(rule) if !mutant::active("ACL-4/weaken") => {
-                Err(Refusal::Act(Act::Hide { attribute }, old, Some(rule)))
+        // The user must not be able to forge a denied element by renaming a writable one.
+        match self.after.write_access(new)? {
+            WriteAccess::Denied(rule) if !mutant::active("ACL-4/weaken") => {
+                Err(Violation::Forbidden(Act::Hide { attribute }, old, Some(rule)))
             }
             _ => Ok(()),
         }
     }
 
-    /// [ACL-5] A new node with all that is in it. `around` is the element
-    /// before that its parent was.
-    fn creation(&self, new: NodeRef<'a>, around: Option<NodeRef<'a>>) -> Verdict<'a> {
-        let mut guarded = new.is("acls") || new.ancestors().any(|up| up.is("acls"));
-        guarded &= !mutant::active("ACL-5/weaken");
-        let parent = self.standing_around(new.parent(), around)?;
-        let mut open = vec![(new, parent, guarded)];
-        while let Some((node, around, guarded)) = open.pop() {
-            let standing = around.below(self.after.own(node)?);
-            let allowed = standing == Standing::Writable || mutant::active("ACL-5/remove");
-            if !allowed && (guarded || !self.acl.has_any || !is_scaffold(node)) {
-                let rule = match standing {
-                    Standing::Denied(rule) => Some(rule),
-                    Standing::Unsaid | Standing::Writable => None,
+    /// [ACL-5] Checks a created node and all its descendants. `old_parent` is its parent's
+    /// counterpart in the old document.
+    fn check_creation(&self, new: NodeRef<'a>, old_parent: Option<NodeRef<'a>>) -> CheckResult<'a> {
+        // In `acls`, an element with only an ID can grant a role, so scaffolding is not exempt.
+        let mut is_in_acls = new.is("acls") || new.ancestors().any(|ancestor| ancestor.is("acls"));
+        is_in_acls &= !mutant::active("ACL-5/weaken");
+        let inherited = self.inherited_access(new.parent(), old_parent)?;
+        let mut stack = vec![(new, inherited, is_in_acls)];
+        while let Some((node, inherited, is_in_acls)) = stack.pop() {
+            let write_access = inherited.for_child(self.after.direct_permissions(node)?);
+            let allowed = write_access == WriteAccess::Writable || mutant::active("ACL-5/remove");
+            if !allowed && (is_in_acls || !self.acl.has_any_permission || !is_scaffolding(node)) {
+                let rule = match write_access {
+                    WriteAccess::Denied(rule) => Some(rule),
+                    WriteAccess::Unspecified | WriteAccess::Writable => None,
                 };
-                return Err(Refusal::Act(Act::Create, node, rule));
+                return Err(Violation::Forbidden(Act::Create, node, rule));
             }
-            let inside = |child: NodeRef<'_>| guarded || child.is("acls");
-            open.extend(node.children().map(|child| (child, standing, inside(child))));
+            let child_in_acls = |child: NodeRef<'_>| is_in_acls || child.is("acls");
+            stack.extend(node.children().map(|child| (child, write_access, child_in_acls(child))));
         }
         Ok(())
     }
 
-    /// What holds of a surviving element for what is new in it: what was said
-    /// of it, or of those around it, before or is after.
-    fn standing_around(
+    /// The write access that a created node inherits from its parent. At each ancestor, the
+    /// permissions from the old and the new document are combined, so a `deny` in either one
+    /// applies.
+    fn inherited_access(
         &self,
         new: Option<NodeRef<'a>>,
         old: Option<NodeRef<'a>>,
-    ) -> Result<Standing, TooCostly> {
+    ) -> Result<WriteAccess, TooCostly> {
         let (mut new, mut old) = (new, old);
         while let Some(node) = new {
-            let was = old.map_or(Ok(Own::default()), |old| self.before.own(old))?;
-            match self.after.own(node)?.and(was).standing() {
-                Standing::Unsaid => {}
-                said => return Ok(said),
+            let old_permissions = old.map_or(Ok(DirectPermissions::default()), |old| {
+                self.before.direct_permissions(old)
+            })?;
+            match self.after.direct_permissions(node)?.union(old_permissions).write_access() {
+                WriteAccess::Unspecified => {}
+                access => return Ok(access),
             }
             (new, old) = (node.parent(), old.and_then(NodeRef::parent));
         }
-        Ok(Standing::Unsaid)
+        Ok(WriteAccess::Unspecified)
     }
 
-    /// [ACL-6] The children that are left of an element, by their order before.
-    /// Those that are not his to write keep their order among themselves.
-    fn order(&self, children: &[(NodeRef<'a>, NodeRef<'a>)]) -> Verdict<'a> {
+    /// [ACL-6] Children that the user may not write must keep their relative order. `children` are
+    /// the surviving children of one element, in their old order.
+    fn check_order(&self, children: &[(NodeRef<'a>, NodeRef<'a>)]) -> CheckResult<'a> {
         let Some(parent) = children.iter().find_map(|(_, new)| new.parent()) else { return Ok(()) };
-        let places: BTreeMap<NodeId, usize> =
-            parent.children().enumerate().map(|(at, child)| (child.id(), at)).collect();
-        let place = |new: NodeRef<'_>| places.get(&new.id()).copied().unwrap_or(0);
-        let is_as_before = children.is_sorted_by_key(|(_, new)| place(*new));
-        if is_as_before || mutant::active("ACL-6/remove") {
+        let positions: BTreeMap<NodeId, usize> =
+            parent.children().enumerate().map(|(index, child)| (child.id(), index)).collect();
+        let position = |new: NodeRef<'_>| positions.get(&new.id()).copied().unwrap_or(0);
+        let is_unchanged = children.is_sorted_by_key(|(_, new)| position(*new));
+        if is_unchanged || mutant::active("ACL-6/remove") {
             return Ok(());
         }
-        let mut reached = 0;
+        let mut last_position = 0;
         for (old, new) in children {
-            let rule = match self.before.standing(*old)? {
-                Standing::Writable => continue,
-                Standing::Unsaid if mutant::active("ACL-6/weaken") => continue,
-                Standing::Unsaid => None,
-                Standing::Denied(rule) => Some(rule),
+            let rule = match self.before.write_access(*old)? {
+                WriteAccess::Writable => continue,
+                WriteAccess::Unspecified if mutant::active("ACL-6/weaken") => continue,
+                WriteAccess::Unspecified => None,
+                WriteAccess::Denied(rule) => Some(rule),
             };
-            let at = place(*new);
-            if at < reached {
-                return Err(Refusal::Act(Act::Move, *old, rule));
+            let index = position(*new);
+            if index < last_position {
+                return Err(Violation::Forbidden(Act::Move, *old, rule));
             }
-            reached = at;
+            last_position = index;
         }
         Ok(())
     }
 }
 
-fn costly(acl: &Acl) -> Denied {
+fn too_costly(acl: &Acl) -> Denied {
     Denied {
         user: acl.user.clone(),
         act: Act::Anything,
@@ -243,8 +255,9 @@ fn costly(acl: &Acl) -> Denied {
     }
 }
 
-/// Whether it has nothing but an id, so that anybody may make it.
-fn is_scaffold(node: NodeRef<'_>) -> bool {
+/// Whether a node is a comment, or an element with no attribute but `id`. A user needs no write
+/// access to create such scaffolding around the elements that the user may write.
+fn is_scaffolding(node: NodeRef<'_>) -> bool {
     match node.kind() {
         Kind::Element => node.attrs().all(|attr| attr.name == "id"),
         Kind::Comment => true,

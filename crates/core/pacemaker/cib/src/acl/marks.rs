@@ -1,4 +1,7 @@
-//! What the permissions say of each element.
+//! Finds the permissions that apply to an element.
+//!
+//! Most expressions are patterns, which are matched step by step on the path from the root to the
+//! element. Only the others need a search of the whole document.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -6,57 +9,60 @@ use std::collections::BTreeMap;
 use ha_xml::xpath::{Evaluation, Found, Pattern, Reached, STEPS, Value, XPathError};
 use ha_xml::{Document, NodeId, NodeRef};
 
-use crate::acl::rules::{Acl, Kind, Selection};
+use crate::acl::rules::{Acl, PermissionKind, Selector};
 
-/// States of patterns that are kept at once, about eight bytes each.
-const MOST_KEPT: usize = 1 << 22;
+/// The limit on cached pattern states, which take about eight bytes each.
+const MAX_CACHED_STATES: usize = 1 << 22;
 
-/// What permissions say of an element itself.
+/// The permissions that select an element itself, without those that it inherits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Own {
+pub(crate) struct DirectPermissions {
     pub(crate) read: bool,
     pub(crate) write: bool,
-    /// The rule that denies, which beats the others.
+    /// The index of the first `deny` permission. It overrides `read` and `write`.
     pub(crate) deny: Option<usize>,
 }
 
-/// What holds of an element by the nearest permission around it.
+/// Whether an element may be written, according to the nearest `write` or `deny` permission on it
+/// or its ancestors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Standing {
-    /// Nothing was said.
-    Unsaid,
+pub(crate) enum WriteAccess {
+    /// No such permission applies, so writing is not allowed.
+    Unspecified,
     Writable,
+    /// Denied by the permission with this index.
     Denied(usize),
 }
 
-/// That the permissions cannot be worked out on this document.
+/// The permissions exceed a limit on their number, their size or their evaluation steps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TooCostly;
 
-/// Where all patterns of a user stand at an element.
-pub(crate) type Line = Vec<Vec<Reached>>;
+/// The matching state of each of the user's patterns at one element.
+pub(crate) type MatchState = Vec<Vec<Reached>>;
 
-/// The permissions of a user on a document.
-pub(crate) struct Marks<'a> {
+/// Evaluates a user's permissions on one document, within one step budget.
+pub(crate) struct Evaluator<'a> {
     pub(crate) doc: &'a Document,
-    patterns: Vec<(usize, Kind, &'a Pattern)>,
+    /// The permissions that are patterns, with their index in the ACL.
+    patterns: Vec<(usize, PermissionKind, &'a Pattern)>,
     evaluation: Evaluation<'a>,
-    /// What had to be searched for.
-    searched: BTreeMap<NodeId, Own>,
-    /// The lines of elements that have had a question asked below them.
-    lines: RefCell<BTreeMap<NodeId, Line>>,
+    /// The results of the permissions that needed a search.
+    searched: BTreeMap<NodeId, DirectPermissions>,
+    /// The states at the ancestors of the elements that have been evaluated.
+    cache: RefCell<BTreeMap<NodeId, MatchState>>,
 }
 
-impl Own {
-    fn add(&mut self, kind: Kind, rule: usize) {
+impl DirectPermissions {
+    fn add(&mut self, kind: PermissionKind, permission: usize) {
         match kind {
-            Kind::Read => self.read = true,
-            Kind::Write => self.write = true,
-            Kind::Deny => self.deny = self.deny.or(Some(rule)),
+            PermissionKind::Read => self.read = true,
+            PermissionKind::Write => self.write = true,
+            PermissionKind::Deny => self.deny = self.deny.or(Some(permission)),
         }
     }
 
-    pub(crate) fn and(self, other: Self) -> Self {
+    pub(crate) fn union(self, other: Self) -> Self {
         Self {
             read: self.read || other.read,
             write: self.write || other.write,
@@ -64,139 +70,152 @@ impl Own {
         }
     }
 
-    /// What this says about writing; reading has no say in it.
-    pub(crate) fn standing(self) -> Standing {
+    /// The write access that these permissions give. A `read` permission does not affect it.
+    pub(crate) fn write_access(self) -> WriteAccess {
         match self {
-            Self { deny: Some(rule), .. } => Standing::Denied(rule),
-            Self { write: true, .. } => Standing::Writable,
-            Self { .. } => Standing::Unsaid,
+            Self { deny: Some(permission), .. } => WriteAccess::Denied(permission),
+            Self { write: true, .. } => WriteAccess::Writable,
+            Self { .. } => WriteAccess::Unspecified,
         }
     }
 }
 
-impl Standing {
-    /// What holds of an element of which `own` is said, below one of which this
-    /// holds.
-    pub(crate) fn below(self, own: Own) -> Self {
-        match own.standing() {
-            Self::Unsaid => self,
-            said => said,
+impl WriteAccess {
+    /// The access to a child that has the permissions `direct`, where `self` is the access to its
+    /// parent.
+    pub(crate) fn for_child(self, direct: DirectPermissions) -> Self {
+        match direct.write_access() {
+            Self::Unspecified => self,
+            access => access,
         }
     }
 }
 
-impl<'a> Marks<'a> {
-    /// Of a user on a document; what has to be searched for is searched here.
-    pub(crate) fn of(acl: &'a Acl, doc: &'a Document) -> Result<Self, TooCostly> {
-        if acl.too_many {
+impl<'a> Evaluator<'a> {
+    /// Runs the searches of all permissions that are not patterns.
+    pub(crate) fn new(acl: &'a Acl, doc: &'a Document) -> Result<Self, TooCostly> {
+        if acl.exceeds_limit {
             return Err(TooCostly);
         }
-        let mut marks = Self {
+        let mut evaluator = Self {
             doc,
             patterns: Vec::new(),
             evaluation: Evaluation::new(doc, budget(acl, doc)),
             searched: BTreeMap::new(),
-            lines: RefCell::default(),
+            cache: RefCell::default(),
         };
-        for (at, rule) in acl.rules.iter().enumerate() {
-            match &rule.selects {
-                Selection::Pattern(pattern) => marks.patterns.push((at, rule.kind, pattern)),
-                Selection::Search(xpath) => match marks.evaluation.value(xpath) {
+        for (index, permission) in acl.permissions.iter().enumerate() {
+            match &permission.selector {
+                Selector::Pattern(pattern) => {
+                    evaluator.patterns.push((index, permission.kind, pattern))
+                }
+                Selector::Search(xpath) => match evaluator.evaluation.value(xpath) {
                     Ok(Value::Nodes(found)) => {
                         for found in found {
                             let node = element_of(doc, found);
-                            marks.searched.entry(node.id()).or_default().add(rule.kind, at);
+                            evaluator
+                                .searched
+                                .entry(node.id())
+                                .or_default()
+                                .add(permission.kind, index);
                         }
                     }
                     Err(XPathError::TooCostly) => return Err(TooCostly),
-                    // It selects nothing, as in the reference.
+                    // As in Pacemaker, an expression that fails or yields no nodes selects nothing.
                     Ok(_) | Err(_) => {}
                 },
             }
         }
-        Ok(marks)
+        Ok(evaluator)
     }
 
-    /// Above the root.
-    pub(crate) fn start(&self) -> Line {
+    /// The state above the root element.
+    pub(crate) fn initial_state(&self) -> MatchState {
         self.patterns.iter().map(|(_, _, pattern)| pattern.start()).collect()
     }
 
-    /// At an element, from where it is at its parent.
-    pub(crate) fn enter(&self, parent: &Line, node: NodeRef<'a>) -> Result<(Line, Own), TooCostly> {
-        let mut own = self.searched.get(&node.id()).copied().unwrap_or_default();
-        let mut line = Line::with_capacity(parent.len());
-        for ((rule, kind, pattern), reached) in self.patterns.iter().zip(parent) {
+    /// Advances the patterns from a parent's state to its child element `node`. Returns the new
+    /// state and the permissions that select `node`.
+    pub(crate) fn enter(
+        &self,
+        parent: &MatchState,
+        node: NodeRef<'a>,
+    ) -> Result<(MatchState, DirectPermissions), TooCostly> {
+        let mut direct = self.searched.get(&node.id()).copied().unwrap_or_default();
+        let mut state = MatchState::with_capacity(parent.len());
+        for ((permission, kind, pattern), reached) in self.patterns.iter().zip(parent) {
             let reached = match pattern.enter(&self.evaluation, reached, node) {
                 Ok(reached) => reached,
                 Err(XPathError::TooCostly) => return Err(TooCostly),
-                // A predicate that cannot be worked out selects nothing.
+                // A predicate that cannot be evaluated selects nothing.
                 Err(_) => vec![Reached::default(); reached.len()],
             };
             if pattern.selects(&reached) {
-                own.add(*kind, *rule);
+                direct.add(*kind, *permission);
             }
-            line.push(reached);
+            state.push(reached);
         }
-        Ok((line, own))
+        Ok((state, direct))
     }
 
-    /// What is said of an element itself.
-    pub(crate) fn own(&self, node: NodeRef<'a>) -> Result<Own, TooCostly> {
+    /// The permissions that select `node` itself. Matching resumes at the nearest cached ancestor.
+    pub(crate) fn direct_permissions(
+        &self,
+        node: NodeRef<'a>,
+    ) -> Result<DirectPermissions, TooCostly> {
         if !node.is_element() {
-            return Ok(Own::default());
+            return Ok(DirectPermissions::default());
         }
-        let mut way: Vec<NodeRef<'a>> = Vec::new();
-        let mut line = None;
-        for above in node.ancestors() {
-            line = self.lines.borrow().get(&above.id()).cloned();
-            if line.is_some() {
+        let mut uncached: Vec<NodeRef<'a>> = Vec::new();
+        let mut state = None;
+        for ancestor in node.ancestors() {
+            state = self.cache.borrow().get(&ancestor.id()).cloned();
+            if state.is_some() {
                 break;
             }
-            way.push(above);
+            uncached.push(ancestor);
         }
-        let mut line = line.unwrap_or_else(|| self.start());
-        while let Some(above) = way.pop() {
-            line = self.enter(&line, above)?.0;
-            self.keep(above.id(), &line);
+        let mut state = state.unwrap_or_else(|| self.initial_state());
+        while let Some(ancestor) = uncached.pop() {
+            state = self.enter(&state, ancestor)?.0;
+            self.cache_state(ancestor.id(), &state);
         }
-        Ok(self.enter(&line, node)?.1)
+        Ok(self.enter(&state, node)?.1)
     }
 
-    /// What holds of an element for who wants to write.
-    pub(crate) fn standing(&self, node: NodeRef<'a>) -> Result<Standing, TooCostly> {
+    pub(crate) fn write_access(&self, node: NodeRef<'a>) -> Result<WriteAccess, TooCostly> {
         for node in std::iter::once(node).chain(node.ancestors()) {
-            match self.own(node)?.standing() {
-                Standing::Unsaid => {}
-                said => return Ok(said),
+            match self.direct_permissions(node)?.write_access() {
+                WriteAccess::Unspecified => {}
+                access => return Ok(access),
             }
         }
-        Ok(Standing::Unsaid)
+        Ok(WriteAccess::Unspecified)
     }
 
-    /// Steps that were taken so far.
+    /// The evaluation steps that have been used so far.
     #[cfg(test)]
-    pub(crate) fn spent(&self, acl: &Acl) -> u64 {
+    pub(crate) fn steps_used(&self, acl: &Acl) -> u64 {
         budget(acl, self.doc) - self.evaluation.left()
     }
 
-    fn keep(&self, node: NodeId, line: &Line) {
-        let mut lines = self.lines.borrow_mut();
-        if lines.len() * (self.patterns.len() + 1) > MOST_KEPT {
-            lines.clear();
+    fn cache_state(&self, node: NodeId, state: &MatchState) {
+        let mut cache = self.cache.borrow_mut();
+        if cache.len() * (self.patterns.len() + 1) > MAX_CACHED_STATES {
+            cache.clear();
         }
-        lines.insert(node, line.clone());
+        cache.insert(node, state.clone());
     }
 }
 
-/// The steps that all permissions of a user may take on a document. Expressions
-/// that pass over the document once fit, however many and long they are.
+/// The steps that all of a user's permissions may take on a document. It is enough for any number
+/// of expressions, of any length, that pass over the document once.
 fn budget(acl: &Acl, doc: &Document) -> u64 {
     STEPS / 4 + (256 + acl.expression_bytes as u64 / 2) * doc.count() as u64
 }
 
-/// The element that a selection is about: the one that has an attribute or
-/// text, the root for the document.
+/// The element that an XPath match applies to: the owner of an attribute, text or comment, or the
+/// root for the document node.
 fn element_of<'a>(doc: &'a Document, found: Found<'a>) -> NodeRef<'a> {
     match found {
         Found::Document => doc.root(),

@@ -1,20 +1,19 @@
-//! Access control lists: what a user may see of the CIB, and whether a change
-//! may be his. `docs/spec/acl.md` has the rules.
+//! Access control lists: which parts of the CIB a user may read and change. `docs/spec/acl.md` has
+//! the rules.
 //!
-//! [`needed`] says whether a user is restricted at all. [`Acl::of`] collects
-//! the permissions that the document gives him. [`Acl::readable`] is the part
-//! of a document that he sees, and all his queries are answered from it, those
-//! by XPath as well. [`Acl::judge`] looks at what a change has done, from the
-//! document before and the one after: an attribute that is set to what it was
-//! is no change, however it was asked for, and an element that is replaced is
-//! compared with what it was.
+//! - [`is_required`] decides whether ACLs apply to a user at all.
+//! - [`Acl::for_user`] collects the user's permissions from a document.
+//! - [`Acl::readable_view`] returns the part of a document that the user may read. All of the
+//!   user's queries are answered from this view, including XPath queries.
+//! - [`Acl::check_changes`] authorizes a change by comparing the old and new documents. The form of
+//!   the request does not matter: setting an attribute to its current value is no change, and a
+//!   replaced element is compared with the old one.
 //!
 //! # Cost
-//! Judging costs the elements that were touched, times their depth and the
-//! number of permissions, as long as these name elements on the way down
-//! ([`ha_xml::xpath::XPath::pattern`]); a permission that counts or walks
-//! sideways costs a search of the document. All that permissions may cost is
-//! bounded, and when it is exceeded nothing is permitted.
+//! A check costs the number of changed elements, times their depth and the number of permissions,
+//! as long as the permissions only descend the tree ([`ha_xml::xpath::XPath::pattern`]). A
+//! permission that uses positions or moves sideways costs a search of the document. The total cost
+//! is limited, and a user whose permissions exceed the limit is denied all access.
 
 mod access;
 mod compare;
@@ -27,15 +26,17 @@ mod rules;
 mod view;
 
 pub use access::Access;
-pub use config::{is_privileged, needed};
+// COMPAT: cib::acl::needed => cib::acl::is_required
+pub use config::is_required as needed;
+pub use config::{is_privileged, is_required};
 pub use denied::{Act, Denied};
 pub use patch::{ReadablePatch, readable_patch};
-pub use rules::{Acl, complaints};
+pub use rules::{Acl, configuration_errors};
 
 #[cfg(test)]
 mod tests;
 
-/// The mutants of docs/spec/acl.md, each of which a test must find.
+/// The mutants of `docs/spec/acl.md`. The tests must detect each one.
 #[cfg(all(test, debug_assertions))]
 const MUTANTS: &[&str] = &[
     "ACL-1/remove",

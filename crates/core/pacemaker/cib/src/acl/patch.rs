@@ -1,27 +1,25 @@
-//! What of a change a user may be told.
+//! Filters a change for a user who subscribes to notifications.
 
 use ha_xml::Document;
 use ha_xml::patchset::{AttrOrder, diff};
 
 use crate::acl::rules::Acl;
 
-/// What a user is told of a change.
+/// The part of a change that a user may be notified of.
 #[derive(Debug)]
 pub enum ReadablePatch {
-    /// The change as it is: nothing of either document is hidden from him.
+    /// The original patchset, because nothing in either document is hidden from the user.
     Whole,
-    /// What turns his view of the document before into his view of the one
-    /// after. It has no digest.
+    /// The patchset from the user's old view to the user's new view. It has no digest.
     Part(Document),
-    /// Nothing: he sees nothing before or after, or no difference.
+    /// No notification: one of the views is empty, or they are equal.
     Nothing,
 }
 
-/// The patchset of a change for a user, from the documents before and after
-/// with his permissions in each; without permissions he is not restricted.
+/// Computes a user's patchset from the documents before and after a change. Each document comes
+/// with the user's permissions in it, or with `None` if ACLs do not apply there.
 ///
-/// It costs two views of the documents and their comparison where anything is
-/// hidden from him.
+/// This builds both views, and compares them if anything is hidden.
 pub fn readable_patch(
     before: (&Document, Option<&Acl>),
     after: (&Document, Option<&Acl>),

@@ -1,4 +1,4 @@
-//! The permissions of a user, collected from a document.
+//! Collects a user's permissions from the `acls` section.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,48 +7,48 @@ use ha_xml::{Document, NodeRef};
 
 use crate::acl::config::is_enabled;
 
-/// Permissions of one user; with more he has none.
-const MOST_RULES: usize = 16_384;
+/// A user with more permissions than this is denied all access.
+const MAX_PERMISSIONS: usize = 16_384;
 
-/// What a permission says of what it selects.
+/// The `kind` attribute of a permission.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum PermissionKind {
     Read,
     Write,
     Deny,
 }
 
-/// One permission.
 #[derive(Debug, Clone)]
-pub(crate) struct Rule {
-    pub(crate) kind: Kind,
-    /// How it is called in messages.
+pub(crate) struct Permission {
+    pub(crate) kind: PermissionKind,
+    /// Identifies the permission in messages, such as `acl_permission "p1" of acl_role "operator"`.
     pub(crate) label: String,
-    pub(crate) selects: Selection,
+    pub(crate) selector: Selector,
 }
 
-/// What a permission is about.
+/// How the elements that a permission applies to are found.
 #[derive(Debug, Clone)]
-pub(crate) enum Selection {
-    /// Can be asked of an element.
+pub(crate) enum Selector {
+    /// The expression can be matched on the path from the root to an element.
     Pattern(Pattern),
-    /// Has to be searched for.
+    /// The expression needs a search of the whole document.
     Search(XPath),
 }
 
-/// The permissions of one user, from one document.
+/// The permissions that one document gives to one user.
 #[derive(Debug, Clone)]
 pub struct Acl {
     pub(crate) user: String,
-    pub(crate) rules: Vec<Rule>,
+    pub(crate) permissions: Vec<Permission>,
     /// A limit was exceeded. Ignoring a `deny` would widen the user's access, so
     /// nothing is permitted.
-    pub(crate) too_many: bool,
+    pub(crate) exceeds_limit: bool,
     /// The total length of the expressions, which the step budget grows with.
     pub(crate) expression_bytes: usize,
-    /// Whether the document has any permission for him, usable or not.
-    pub(crate) has_any: bool,
-    complaints: Vec<String>,
+    /// Whether the user has any permission with a known kind and a selector, even one whose XPath
+    /// is invalid.
+    pub(crate) has_any_permission: bool,
+    errors: Vec<String>,
 }
 
 /// Describes the permissions and role references that are assigned to a user or group but cannot
@@ -56,49 +56,48 @@ pub struct Acl {
 ///
 /// Each role is read once, however many users have it. A user who exceeds the limit on the number
 /// of permissions only through shared roles may therefore go unreported.
-pub fn complaints(doc: &Document) -> Vec<String> {
-    let Some(acls) = only_acls(doc).filter(|_| is_enabled(doc)) else { return Vec::new() };
+pub fn configuration_errors(doc: &Document) -> Vec<String> {
+    let Some(acls) = acls_section(doc).filter(|_| is_enabled(doc)) else { return Vec::new() };
     let roles = roles(acls);
     let mut unpacked = BTreeSet::new();
-    let mut complaints = Vec::new();
+    let mut errors = Vec::new();
     for entry in acls.elements() {
         if matches!(entry.name(), "acl_target" | "acl_user" | "acl_group") {
             let mut acl = Acl::empty("");
             acl.unpack(entry, &roles, &mut unpacked);
-            complaints.append(&mut acl.complaints);
+            errors.append(&mut acl.errors);
         }
     }
-    complaints
+    errors
 }
 
 impl Acl {
-    /// Collects what the document gives a user, who is a member of these groups
-    /// (of the operating system, those that list him).
+    /// Collects the permissions of a user. `groups` are the operating system groups that list the
+    /// user as a member.
     ///
-    /// Targets and groups are those of `/cib/configuration/acls`, in the form
-    /// since schema 2.0 (`acl_target`, `acl_group`, `acl_role`,
-    /// `acl_permission`) and in the one before (`acl_user`, `role_ref`,
-    /// permissions as elements `read`, `write`, `deny`).
+    /// They come from `/cib/configuration/acls`, in the syntax of schema 2.0 and later
+    /// (`acl_target`, `acl_group`, `acl_role`, `acl_permission`) or in the earlier one (`acl_user`,
+    /// `role_ref`, and the elements `read`, `write` and `deny`).
+    #[deprecated = "later:of=for_user"]
     pub fn of(doc: &Document, user: &str, groups: &[String]) -> Self {
         let mut acl = Self::empty(user);
-        let Some(acls) = only_acls(doc) else { return acl };
+        let Some(acls) = acls_section(doc) else { return acl };
         let roles = roles(acls);
         let mut unpacked = BTreeSet::new();
         for entry in acls.elements() {
             let name = entry.attr("name").or_else(|| entry.xml_id());
-            let is_his = match entry.name() {
+            let applies = match entry.name() {
                 "acl_target" | "acl_user" => name == Some(user),
                 "acl_group" => name.is_some_and(|name| groups.iter().any(|group| group == name)),
                 _ => false,
             };
-            if is_his {
+            if applies {
                 acl.unpack(entry, &roles, &mut unpacked);
             }
         }
         acl
     }
 
-    /// The user.
     pub fn user(&self) -> &str {
         &self.user
     }
@@ -106,91 +105,92 @@ impl Acl {
     fn empty(user: &str) -> Self {
         Self {
             user: user.into(),
-            rules: Vec::new(),
-            too_many: false,
+            permissions: Vec::new(),
+            exceeds_limit: false,
             expression_bytes: 0,
-            has_any: false,
-            complaints: Vec::new(),
+            has_any_permission: false,
+            errors: Vec::new(),
         }
     }
 
-    /// The entry and the roles that it names, each role once: permissions do
-    /// not add up, and roles may name each other in a ring.
+    /// Adds the permissions of a target or group, and those of the roles that it refers to. Each
+    /// role is read once: repeating it would add nothing, and roles may refer to each other in a
+    /// cycle.
     fn unpack<'a>(
         &mut self,
         entry: NodeRef<'a>,
         roles: &BTreeMap<&str, NodeRef<'a>>,
         unpacked: &mut BTreeSet<&'a str>,
     ) {
-        let mut open = vec![entry.first_child()];
-        while let Some(next) = open.pop() {
+        let mut stack = vec![entry.first_child()];
+        while let Some(next) = stack.pop() {
             let Some(child) = next else { continue };
-            open.push(child.next_sibling());
+            stack.push(child.next_sibling());
             match child.name() {
                 _ if !child.is_element() => {}
                 "role" | "role_ref" => {
                     let Some(id) = child.xml_id() else { continue };
                     match roles.get(id) {
-                        Some(role) if unpacked.insert(id) => open.push(role.first_child()),
+                        Some(role) if unpacked.insert(id) => stack.push(role.first_child()),
                         Some(_) => {}
-                        None => self.complaints.push(format!(
+                        None => self.errors.push(format!(
                             "{} names role {id:?}, which does not exist",
-                            called(entry)
+                            describe(entry)
                         )),
                     }
                 }
-                "acl_permission" => self.permission(child, child.attr("kind").unwrap_or("")),
-                kind => self.permission(child, kind),
+                "acl_permission" => self.add_permission(child, child.attr("kind").unwrap_or("")),
+                kind => self.add_permission(child, kind),
             }
         }
     }
 
-    fn permission(&mut self, node: NodeRef<'_>, kind: &str) {
+    fn add_permission(&mut self, node: NodeRef<'_>, kind: &str) {
         let label =
-            format!("{} of {}", called(node), node.parent().map_or_else(String::new, called));
+            format!("{} of {}", describe(node), node.parent().map_or_else(String::new, describe));
         let kind = match kind {
-            "read" => Kind::Read,
-            "write" => Kind::Write,
-            "deny" => Kind::Deny,
+            "read" => PermissionKind::Read,
+            "write" => PermissionKind::Write,
+            "deny" => PermissionKind::Deny,
             other => {
-                let what = format!("{label} has the unknown kind {other:?} and is ignored");
-                self.complaints.push(what);
+                let text = format!("{label} has the unknown kind {other:?} and is ignored");
+                self.errors.push(text);
                 return;
             }
         };
         let Some(text) = expression(node) else {
-            self.complaints
+            self.errors
                 .push(format!("{label} has no xpath, object-type or reference and is ignored"));
             return;
         };
-        self.has_any = true;
-        let selects = match XPath::parse(&text) {
-            Ok(xpath) => xpath.pattern().map_or(Selection::Search(xpath), Selection::Pattern),
-            Err(error) if error.is_limit() => return self.exceed(&format!("{label}: {error}")),
+        self.has_any_permission = true;
+        let selector = match XPath::parse(&text) {
+            Ok(xpath) => xpath.pattern().map_or(Selector::Search(xpath), Selector::Pattern),
+            Err(error) if error.is_limit() => return self.deny_all(&format!("{label}: {error}")),
             Err(error) => {
-                self.complaints
-                    .push(format!("{label} is ignored: invalid XPath {text:?}: {error}"));
+                self.errors.push(format!("{label} is ignored: invalid XPath {text:?}: {error}"));
                 return;
             }
         };
-        if self.rules.len() >= MOST_RULES {
-            return self.exceed(&format!("{label} exceeds the limit of {MOST_RULES} permissions"));
+        if self.permissions.len() >= MAX_PERMISSIONS {
+            return self
+                .deny_all(&format!("{label} exceeds the limit of {MAX_PERMISSIONS} permissions"));
         }
         self.expression_bytes += text.len();
-        self.rules.push(Rule { kind, label, selects });
+        self.permissions.push(Permission { kind, label, selector });
     }
 
-    fn exceed(&mut self, why: &str) {
-        if !self.too_many {
-            self.complaints.push(format!("{why}; the affected users are denied all access"));
+    /// Denies all access because a limit was exceeded. Only the first cause is reported.
+    fn deny_all(&mut self, reason: &str) {
+        if !self.exceeds_limit {
+            self.errors.push(format!("{reason}; the affected users are denied all access"));
         }
-        self.too_many = true;
+        self.exceeds_limit = true;
     }
 }
 
-/// The section of permissions. Two of them would be a matter of who reads
-/// which, so none counts.
-fn only_acls(doc: &Document) -> Option<NodeRef<'_>> {
+/// The `acls` section. If there are two, it is ambiguous which one applies, so neither does.
+fn acls_section(doc: &Document) -> Option<NodeRef<'_>> {
     let configuration = doc.root().child("configuration")?;
     let mut all = configuration.elements().filter(|section| section.is("acls"));
     let acls = all.next()?;
@@ -201,14 +201,14 @@ fn roles<'a>(acls: NodeRef<'a>) -> BTreeMap<&'a str, NodeRef<'a>> {
     let mut roles = BTreeMap::new();
     for role in acls.elements().filter(|entry| entry.is("acl_role")) {
         if let Some(id) = role.xml_id() {
-            // The first of several is the one that counts.
+            // If several roles have the same ID, the first one applies.
             roles.entry(id).or_insert(role);
         }
     }
     roles
 }
 
-/// What a permission selects as an expression.
+/// The XPath of a permission: its `xpath`, or one built from its other selectors.
 fn expression(node: NodeRef<'_>) -> Option<String> {
     let tag = node.attr("object-type").or_else(|| node.attr("tag"));
     let reference = node.attr("reference").or_else(|| node.attr("ref"));
@@ -227,8 +227,8 @@ fn expression(node: NodeRef<'_>) -> Option<String> {
     })
 }
 
-/// `acl_role "operator"`
-fn called(node: NodeRef<'_>) -> String {
+/// Names an element in a message, such as `acl_role "operator"`.
+fn describe(node: NodeRef<'_>) -> String {
     match node.xml_id() {
         Some(id) => format!("{} {id:?}", node.name()),
         None => format!("{} without an ID", node.name()),

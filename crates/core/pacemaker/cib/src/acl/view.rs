@@ -1,132 +1,135 @@
-//! The part of a document that a user sees.
+//! A user's view of a document: the part that the user may read.
 
 use ha_xml::{Document, NodeId, NodeRef};
 use sansio::mutant;
 
-use crate::acl::marks::{Line, Marks, Own, TooCostly};
+use crate::acl::marks::{DirectPermissions, Evaluator, MatchState, TooCostly};
 use crate::acl::rules::Acl;
 
-/// What is left of a node.
+/// How much of a node appears in the view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Left {
-    /// Nothing, nor of what is in it.
-    Nothing,
-    /// The element and its id, for what can be read inside.
-    Bones,
-    /// The node with its attributes.
-    All,
+enum Visibility {
+    /// Neither the node nor its descendants.
+    Hidden,
+    /// The element with only its ID, because it has a readable descendant.
+    IdOnly,
+    /// The node with all its attributes.
+    Full,
 }
 
-struct Seen {
+/// A node in the list of all nodes, which is in document order.
+struct ViewNode {
     node: NodeId,
-    /// The place of the parent in the list; the root is its own.
+    /// The parent's index in the list. The root has its own index.
     parent: usize,
     readable: bool,
-    left: Left,
+    visibility: Visibility,
 }
 
 impl Acl {
-    /// The document as this user sees it, nothing when he sees nothing of it.
+    /// Returns the document as this user sees it, or `None` if the user may read nothing.
     ///
-    /// An element is readable by the nearest permission on the way up to the
-    /// root, on itself first; of several on one element one that denies counts.
-    /// What is not readable is not there; an element with something readable
-    /// inside stands there with its `id` alone.
+    /// The nearest permission on an element or its ancestors decides whether it is readable. Among
+    /// the permissions on one element, `deny` wins. Unreadable nodes are omitted, but an unreadable
+    /// element with a readable descendant appears with only its `id`.
     ///
-    /// A document in which nothing is hidden shares its pages with the view.
+    /// If nothing is hidden, the view shares its memory with the document.
+    #[deprecated = "later:readable=readable_view"]
     pub fn readable(&self, doc: &Document) -> Option<Document> {
-        let marks = Marks::of(self, doc).ok()?;
-        let mut seen = look(&marks).ok()?;
-        weigh(&mut seen);
-        if seen.first()?.left == Left::Nothing {
+        let evaluator = Evaluator::new(self, doc).ok()?;
+        let mut nodes = list_nodes(&evaluator).ok()?;
+        set_visibility(&mut nodes);
+        if nodes.first()?.visibility == Visibility::Hidden {
             return None;
         }
         let mut view = doc.snapshot();
-        for one in seen.iter().filter(|one| one.left != Left::All) {
-            match one.left {
-                Left::Nothing if seen[one.parent].left != Left::Nothing => {
-                    view.remove(one.node).expect("not the root");
+        for entry in nodes.iter().filter(|entry| entry.visibility != Visibility::Full) {
+            match entry.visibility {
+                Visibility::Hidden if nodes[entry.parent].visibility != Visibility::Hidden => {
+                    view.remove(entry.node).expect("not the root");
                 }
-                Left::Bones => strip(&mut view, one.node),
-                Left::Nothing | Left::All => {}
+                Visibility::IdOnly => keep_only_id(&mut view, entry.node),
+                Visibility::Hidden | Visibility::Full => {}
             }
         }
         Some(view)
     }
 
-    /// Whether this user may read all of these elements of a document, by the
-    /// rule of [`Acl::readable`]. It costs their depth.
-    pub fn reads(&self, doc: &Document, elements: impl IntoIterator<Item = NodeId>) -> bool {
-        let Ok(marks) = Marks::of(self, doc) else { return false };
-        elements.into_iter().all(|element| reads(&marks, doc.node(element)).unwrap_or(false))
+    /// Whether the user may read all of these elements, by the rule of [`Acl::readable_view`]. The
+    /// cost is proportional to their depth.
+    pub fn can_read_all(&self, doc: &Document, elements: impl IntoIterator<Item = NodeId>) -> bool {
+        let Ok(evaluator) = Evaluator::new(self, doc) else { return false };
+        elements.into_iter().all(|element| can_read(&evaluator, doc.node(element)).unwrap_or(false))
     }
 }
 
-fn reads<'a>(marks: &Marks<'a>, element: NodeRef<'a>) -> Result<bool, TooCostly> {
-    let mut way: Vec<NodeRef<'a>> = std::iter::once(element).chain(element.ancestors()).collect();
+fn can_read<'a>(evaluator: &Evaluator<'a>, element: NodeRef<'a>) -> Result<bool, TooCostly> {
+    let mut path: Vec<NodeRef<'a>> = std::iter::once(element).chain(element.ancestors()).collect();
     let mut readable = false;
-    while let Some(element) = way.pop() {
-        readable = is_readable(marks.own(element)?, readable);
+    while let Some(element) = path.pop() {
+        readable = is_readable(evaluator.direct_permissions(element)?, readable);
     }
     Ok(readable)
 }
 
-/// All nodes, each behind its parent, and which of them are readable.
-fn look(marks: &Marks<'_>) -> Result<Vec<Seen>, TooCostly> {
-    let mut seen: Vec<Seen> = Vec::with_capacity(marks.doc.count());
-    // The elements around the node, with their places.
-    let mut around: Vec<(NodeId, usize, Line)> = Vec::new();
-    let root = marks.doc.root();
+/// Lists all nodes in document order, and determines which are readable.
+fn list_nodes(evaluator: &Evaluator<'_>) -> Result<Vec<ViewNode>, TooCostly> {
+    let mut nodes: Vec<ViewNode> = Vec::with_capacity(evaluator.doc.count());
+    // The ancestors of the current node, with their indices in `nodes`.
+    let mut ancestors: Vec<(NodeId, usize, MatchState)> = Vec::new();
+    let root = evaluator.doc.root();
     for node in std::iter::once(root).chain(root.descendants()) {
-        let up = node.parent().map(NodeRef::id);
-        while around.last().is_some_and(|(above, ..)| Some(*above) != up) {
-            around.pop();
+        let parent_id = node.parent().map(NodeRef::id);
+        while ancestors.last().is_some_and(|(ancestor, ..)| Some(*ancestor) != parent_id) {
+            ancestors.pop();
         }
-        let parent = around.last().map_or(0, |(_, at, _)| *at);
-        let inherited = !around.is_empty() && seen[parent].readable;
+        let parent = ancestors.last().map_or(0, |(_, index, _)| *index);
+        let inherited = !ancestors.is_empty() && nodes[parent].readable;
         let mut readable = inherited;
         if node.is_element() {
-            let (line, own) = match around.last() {
-                Some((_, _, line)) => marks.enter(line, node)?,
-                None => marks.enter(&marks.start(), node)?,
+            let (state, direct) = match ancestors.last() {
+                Some((_, _, state)) => evaluator.enter(state, node)?,
+                None => evaluator.enter(&evaluator.initial_state(), node)?,
             };
-            readable = is_readable(own, inherited);
+            readable = is_readable(direct, inherited);
             if node.first_child().is_some() {
-                around.push((node.id(), seen.len(), line));
+                ancestors.push((node.id(), nodes.len(), state));
             }
         }
-        seen.push(Seen { node: node.id(), parent, readable, left: Left::Nothing });
+        nodes.push(ViewNode { node: node.id(), parent, readable, visibility: Visibility::Hidden });
     }
-    Ok(seen)
+    Ok(nodes)
 }
 
-/// [ACL-2] Whether an element is readable, from what is said of it and whether
-/// its parent is.
-pub(crate) fn is_readable(own: Own, parent: bool) -> bool {
-    let denied = own.deny.is_some() && !mutant::active("ACL-2/remove");
-    let allowed = own.read || own.write;
+/// [ACL-2] Whether an element is readable, given its own permissions and whether its parent is
+/// readable.
+pub(crate) fn is_readable(direct: DirectPermissions, parent_readable: bool) -> bool {
+    let denied = direct.deny.is_some() && !mutant::active("ACL-2/remove");
+    let allowed = direct.read || direct.write;
     if mutant::active("ACL-2/weaken") && allowed {
         return true;
     }
-    !denied && (allowed || parent)
+    !denied && (allowed || parent_readable)
 }
 
-/// What is left of each, from the last to the first: an element stands when
-/// something in it does.
-fn weigh(seen: &mut [Seen]) {
-    for at in (0..seen.len()).rev() {
-        if seen[at].readable {
-            seen[at].left = Left::All;
+/// Determines each node's visibility. The list is processed backwards, so that a visible node can
+/// make its ancestors visible.
+fn set_visibility(nodes: &mut [ViewNode]) {
+    for index in (0..nodes.len()).rev() {
+        if nodes[index].readable {
+            nodes[index].visibility = Visibility::Full;
         }
-        let parent = seen[at].parent;
-        if seen[at].left != Left::Nothing && seen[parent].left == Left::Nothing {
-            seen[parent].left = Left::Bones;
+        let parent = nodes[index].parent;
+        if nodes[index].visibility != Visibility::Hidden
+            && nodes[parent].visibility == Visibility::Hidden
+        {
+            nodes[parent].visibility = Visibility::IdOnly;
         }
     }
 }
 
-/// Takes all attributes but the id away.
-fn strip(view: &mut Document, node: NodeId) {
+/// Removes all attributes except `id`.
+fn keep_only_id(view: &mut Document, node: NodeId) {
     let names: Vec<String> = view
         .node(node)
         .attrs()

@@ -1,24 +1,26 @@
-//! Creation: the input, or what is in it, where nothing of its name and id is.
+//! `cib_create`: adds the input to a section, or its children if the input is the section itself.
+//! It fails if an element with the same name and ID exists.
 
 use ha_xml::{Document, EditError, Kind, NodeId, NodeRef};
 
 use super::merge::Merge;
-use super::{Done, find, modify, named, need_input};
-use crate::call::{Call, CallOptions, Refusal, errno};
+use super::{Applied, describe, find, modify, require_input};
+use crate::call::{Call, CallOptions};
 use crate::editor::Editor;
+use crate::outcome::{Refusal, errno};
 use crate::section;
 
-/// An attribute that once named children to leave out of a merge; it is never
-/// kept.
-const REPLACE: &str = "__crm_replace__";
+/// An obsolete attribute that listed children to replace instead of merging them. It is never
+/// stored.
+const REPLACE_ATTR: &str = "__crm_replace__";
 
-pub(super) fn create(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Refusal> {
+pub(super) fn create(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied, Refusal> {
     let is = |name: &str| call.section.is_some_and(|section| section.eq_ignore_ascii_case(name));
-    let input = need_input(call)?;
+    let input = require_input(call)?;
     let section = call.section.filter(|_| !is("all") && !is("cib") && !input.is("cib"));
     let Some(section) = section else {
         if call.has(CallOptions::XPATH) {
-            // What the expression selects is not looked for, and so not found.
+            // The XPath is never evaluated, so the error is that of a missing target.
             return Err(Refusal::new(errno::ENXIO, "a create request cannot use an XPath"));
         }
         let call = Call { section: None, ..*call };
@@ -28,51 +30,51 @@ pub(super) fn create(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, R
     let is_section = input.is(section)
         || (editor.level.edits_leniently() && input.name().eq_ignore_ascii_case(section));
     if !is_section {
-        add(editor, call, top, input)?;
-        return Ok(Done::default());
+        create_child(editor, call, top, input)?;
+        return Ok(Applied::default());
     }
     for child in input.children().filter(|child| child.kind() != Kind::Text) {
-        add(editor, call, top, child)?;
+        create_child(editor, call, top, child)?;
     }
-    Ok(Done::default())
+    Ok(Applied::default())
 }
 
-fn add(
+fn create_child(
     editor: &mut Editor<'_>,
     call: &Call<'_>,
     top: Option<NodeId>,
     new: NodeRef<'_>,
 ) -> Result<(), Refusal> {
     let Some(top) = top else {
-        let what = format!("section {} is missing or duplicated", call.section.unwrap_or(""));
-        return Err(refused(call, new, Refusal::new(errno::EINVAL, what)));
+        let reason = format!("section {} is missing or duplicated", call.section.unwrap_or(""));
+        return Err(with_failure_reply(call, new, Refusal::new(errno::EINVAL, reason)));
     };
     let id = editor.document.find_name("id").zip(new.xml_id());
-    let can_be_there = new.is_element() && (new.xml_id().is_none() || id.is_some());
-    // Comments are one of a kind until 2.1.7.
+    let may_exist = new.is_element() && (new.xml_id().is_none() || id.is_some());
+    // Up to Pacemaker 2.1.7, all comments count as equal, so a section can have only one.
     let has_comment = || editor.node(top).children().any(|child| child.kind() == Kind::Comment);
     let is_comment = !new.is_element() && editor.level.edits_leniently();
-    if can_be_there && find::child(editor.document, top, new.name(), id).is_some()
+    if may_exist && find::child(editor.document, top, new.name(), id).is_some()
         || is_comment && has_comment()
     {
-        let what = format!("{} already exists", named(new));
-        return Err(refused(call, new, Refusal::new(errno::EEXIST, what)));
+        let reason = format!("{} already exists", describe(new));
+        return Err(with_failure_reply(call, new, Refusal::new(errno::EEXIST, reason)));
     }
     if editor.level.edits_leniently() {
-        return grow(editor, Merge::of(call), top, new);
+        return create_by_merging(editor, Merge::for_call(call), top, new);
     }
     let copy = editor.add_copy(top, new)?;
-    let mut line: Vec<_> = editor.node(copy).descendants().map(NodeRef::id).collect();
-    line.push(copy);
-    for node in line {
-        editor.document.remove_attr(node, REPLACE);
+    let mut subtree: Vec<_> = editor.node(copy).descendants().map(NodeRef::id).collect();
+    subtree.push(copy);
+    for node in subtree {
+        editor.document.remove_attr(node, REPLACE_ATTR);
     }
     Ok(())
 }
 
-/// Creation as 2.1.7 and older do it: element by element, children of one name
-/// that no id tells apart in one, comments as elements.
-fn grow(
+/// Creates an element as Pacemaker 2.1.7 and earlier do. Siblings with the same name that no ID
+/// distinguishes are merged into one, and comments become `comment` elements.
+fn create_by_merging(
     editor: &mut Editor<'_>,
     merge: Merge,
     parent: NodeId,
@@ -90,21 +92,25 @@ fn grow(
         None => editor.add_element(parent, name)?,
     };
     merge.attrs(editor, target, new)?;
-    editor.document.remove_attr(target, REPLACE);
+    editor.document.remove_attr(target, REPLACE_ATTR);
     for child in new.children() {
         if matches!(child.kind(), Kind::Element | Kind::Comment) {
-            grow(editor, merge, target, child)?;
+            create_by_merging(editor, merge, target, child)?;
         }
     }
     Ok(())
 }
 
-/// What could not be created, as it is answered.
-fn refused(call: &Call<'_>, new: NodeRef<'_>, refusal: Refusal) -> Refusal {
-    Refusal { answer: failed(call, new, &refusal).ok().map(Box::new), ..refusal }
+/// Adds the `<failed>` reply to a refusal. It lists the element that could not be created.
+fn with_failure_reply(call: &Call<'_>, new: NodeRef<'_>, refusal: Refusal) -> Refusal {
+    Refusal { answer: failure_reply(call, new, &refusal).ok().map(Box::new), ..refusal }
 }
 
-fn failed(call: &Call<'_>, new: NodeRef<'_>, refusal: &Refusal) -> Result<Document, EditError> {
+fn failure_reply(
+    call: &Call<'_>,
+    new: NodeRef<'_>,
+    refusal: &Refusal,
+) -> Result<Document, EditError> {
     let mut answer = Document::new("failed")?;
     let top = answer.root().id();
     let update = answer.add_element(top, "failed_update")?;

@@ -1,20 +1,20 @@
-//! Searches for the first element below another one that fits.
+//! Finds the element that an operation applies to.
 
 use ha_xml::{Document, Name, NodeId, NodeRef};
 
-/// The first element in document order that fits: `top` itself where it may,
-/// then what is in it.
+/// The first descendant of `top`, in document order, that satisfies the predicate. With `with_top`,
+/// `top` itself is tested first.
 pub(super) fn first<'a>(
     top: NodeRef<'a>,
     with_top: bool,
-    mut fits: impl FnMut(NodeRef<'a>) -> bool,
+    mut is_match: impl FnMut(NodeRef<'a>) -> bool,
 ) -> Option<NodeRef<'a>> {
     let own = with_top.then_some(top);
-    own.into_iter().chain(top.descendants()).find(|node| node.is_element() && fits(*node))
+    own.into_iter().chain(top.descendants()).find(|node| node.is_element() && is_match(*node))
 }
 
-/// The first of this name and id, or of this name and without an id, from
-/// `top` on. With an index of ids this does not walk.
+/// The first element at or below `top` with this name and ID. If `id` is `None`, the element must
+/// have none. A unique ID is looked up in the index if there is one.
 pub(super) fn first_same<'a>(
     document: &'a Document,
     top: NodeId,
@@ -28,15 +28,14 @@ pub(super) fn first_same<'a>(
         let mut found = document.by_id(id).filter(|node| node.name_number() == name);
         let one = found.next()?;
         if found.next().is_none() {
-            let is_inside = one == top || one.ancestors().any(|above| above == top);
+            let is_inside = one == top || one.ancestors().any(|ancestor| ancestor == top);
             return Some(one).filter(|_| is_inside);
         }
     }
     first(top, true, same)
 }
 
-/// The first child of this name, and with this value of an attribute where one
-/// is given.
+/// The first child with this name and, if one is given, this attribute value.
 pub(super) fn child(
     document: &Document,
     parent: NodeId,
@@ -45,18 +44,18 @@ pub(super) fn child(
 ) -> Option<NodeId> {
     let name = document.find_name(name)?;
     let parent = document.node(parent);
-    let fits = |child: NodeRef<'_>| {
+    let is_match = |child: NodeRef<'_>| {
         child.name_number() == name
             && attr.is_none_or(|(attr, value)| child.attr_by(attr) == Some(value))
     };
     if let Some((_, id)) = attr.filter(|(attr, _)| Some(*attr) == document.find_name("id"))
         && document.has_id_index()
     {
-        let mut found = document.by_id(id).filter(|n| n.parent() == Some(parent) && fits(*n));
+        let mut found = document.by_id(id).filter(|n| n.parent() == Some(parent) && is_match(*n));
         let one = found.next()?;
         if found.next().is_none() {
             return Some(one.id());
         }
     }
-    parent.elements().find(|child| fits(*child)).map(NodeRef::id)
+    parent.elements().find(|child| is_match(*child)).map(NodeRef::id)
 }

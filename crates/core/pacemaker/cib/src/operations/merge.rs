@@ -1,28 +1,30 @@
-//! One element merged into another: attributes set, children merged into the
-//! first that is the same or added.
+//! Merges one element into another. Attributes are set, and each child is merged into the first
+//! matching child or appended.
 
 use ha_xml::{Kind, NodeId, NodeRef};
 
 use super::find;
-use crate::call::{Call, CallOptions, Refusal};
+use crate::call::{Call, CallOptions};
 use crate::editor::Editor;
+use crate::outcome::Refusal;
 use crate::score;
 
-/// How a merge reads values.
+/// The options of a merge.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Merge {
+    /// Whether increments such as `x++` are evaluated instead of being stored.
     increments: bool,
 }
 
 impl Merge {
-    pub(super) fn of(call: &Call<'_>) -> Self {
-        let asked = call.has(CallOptions::SCORE_UPDATE);
-        Self { increments: asked || call.level.edits_leniently() }
+    pub(super) fn for_call(call: &Call<'_>) -> Self {
+        let is_requested = call.has(CallOptions::SCORE_UPDATE);
+        Self { increments: is_requested || call.level.edits_leniently() }
     }
 
-    /// Merges `update` into `target`, an element of its name. As deep as the
-    /// update is nested, which is bounded.
-    pub(super) fn into(
+    /// Merges `update` into `target`, which has the same name. The parser's depth limit bounds the
+    /// recursion.
+    pub(super) fn element(
         self,
         editor: &mut Editor<'_>,
         target: NodeId,
@@ -32,12 +34,12 @@ impl Merge {
         for child in update.children() {
             match child.kind() {
                 Kind::Element => {
-                    let found = same_child(editor, target, child);
-                    let into = match found {
+                    let found = matching_child(editor, target, child);
+                    let child_target = match found {
                         Some(found) => found,
                         None => editor.add_element(target, child.name())?,
                     };
-                    self.into(editor, into, child)?;
+                    self.element(editor, child_target, child)?;
                 }
                 Kind::Comment if !has_comment(editor.node(target), child) => {
                     editor.add_copy(target, child)?;
@@ -68,15 +70,16 @@ impl Merge {
     }
 }
 
-/// The child that an update of this name and `id`, or else `id-ref`, is for.
-fn same_child(editor: &Editor<'_>, parent: NodeId, update: NodeRef<'_>) -> Option<NodeId> {
+/// The child of `parent` that `update` is merged into: the first with the same name and `id`, or
+/// `id-ref` if `update` has no `id`.
+fn matching_child(editor: &Editor<'_>, parent: NodeId, update: NodeRef<'_>) -> Option<NodeId> {
     let document = &*editor.document;
-    let by = ["id", "id-ref"].iter().find_map(|attr| Some((*attr, update.attr(attr)?)));
-    let by = match by {
+    let key = ["id", "id-ref"].iter().find_map(|attr| Some((*attr, update.attr(attr)?)));
+    let key = match key {
         Some((attr, value)) => Some((document.find_name(attr)?, value)),
         None => None,
     };
-    find::child(document, parent, update.name(), by)
+    find::child(document, parent, update.name(), key)
 }
 
 fn has_comment(parent: NodeRef<'_>, comment: NodeRef<'_>) -> bool {

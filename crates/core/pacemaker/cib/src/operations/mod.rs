@@ -1,8 +1,8 @@
-//! What each operation does to the document, before the version is counted
-//! and the schema asked. A file for each.
+//! The edits that each operation makes. The caller then increments the version and validates the
+//! result.
 //!
-//! Behaviour: Pacemaker's lib/cib/cib_ops.c and lib/common/xml.c (2.1.5 and
-//! 2.1.9), and what Debian's `cibadmin` 2.1.5 was observed to do.
+//! Sources: `lib/cib/cib_ops.c` and `lib/common/xml.c` of Pacemaker 2.1.5 and 2.1.9, and the
+//! observed behaviour of Debian's `cibadmin` 2.1.5.
 
 mod create;
 mod delete;
@@ -17,29 +17,29 @@ mod xpath;
 
 use ha_xml::{Document, NodeRef};
 
-use crate::call::{Call, CallOptions, Operation, Refusal, errno};
+use crate::call::{Call, CallOptions, Operation};
 use crate::editor::Editor;
+use crate::outcome::{Refusal, errno};
 use crate::section;
 
 pub(crate) use query::query;
 pub(crate) use xpath::{budget, check_removal, removes};
 
-/// What an operation did.
+/// How to evaluate the edits of an operation that succeeded.
 #[derive(Debug, Default)]
-pub(crate) struct Done {
-    /// What is answered.
+pub(crate) struct Applied {
+    /// The XML for the reply.
     pub(crate) answer: Option<Document>,
-    /// Whether it is compared with the document before what counts, as for
-    /// operations that bring a whole new document: the changes on the way do
-    /// not.
-    pub(crate) compares: bool,
-    /// Whether a whole new document came: the patchset is then what differs
-    /// between both, by the rules of comparing.
-    pub(crate) whole: bool,
+    /// Whether the version follows from comparing the old and new documents, instead of from the
+    /// individual edits.
+    pub(crate) compares_documents: bool,
+    /// Whether the operation supplied a whole new document. The patchset is then computed by
+    /// comparing the documents, instead of from the change log.
+    pub(crate) is_whole_document: bool,
 }
 
-/// Carries an operation out.
-pub(crate) fn carry_out(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Refusal> {
+/// Applies an operation's edits to the document.
+pub(crate) fn apply(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied, Refusal> {
     let mut call = *call;
     call.input = input(&call);
     let call = &call;
@@ -61,45 +61,42 @@ pub(crate) fn carry_out(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done
             Err(Refusal::new(errno::EINVAL, "cib_delete_alt is not supported"))
         }
         other => {
-            let what = format!("operation {} is not supported as a CIB change", other.name());
-            Err(Refusal::new(errno::EPROTONOSUPPORT, what))
+            let reason = format!("operation {} is not supported as a CIB change", other.name());
+            Err(Refusal::new(errno::EPROTONOSUPPORT, reason))
         }
     }
 }
 
-/// The part of a whole CIB that the section names, where a request brings one.
+/// The request's input. If that is a whole CIB and the request names a section, only that section
+/// is used.
 fn input<'a>(call: &Call<'a>) -> Option<NodeRef<'a>> {
     let input = call.input?;
-    let takes_part = call.operation != Operation::ApplyPatch && call.section.is_some();
-    if !takes_part || !input.is("cib") || !is_expression_free(call) {
+    let selects_section = call.operation != Operation::ApplyPatch && call.section.is_some();
+    if !selects_section || !input.is("cib") || call.has(CallOptions::XPATH) {
         return Some(input);
     }
     section::find_in(input, call.section)
 }
 
-fn is_expression_free(call: &Call<'_>) -> bool {
-    !call.has(CallOptions::XPATH)
-}
-
-fn need_input<'a>(call: &Call<'a>) -> Result<NodeRef<'a>, Refusal> {
+fn require_input<'a>(call: &Call<'a>) -> Result<NodeRef<'a>, Refusal> {
     call.input.ok_or_else(|| {
-        let what =
+        let reason =
             format!("{} requires XML input, but the request has none", call.operation.name());
-        Refusal::new(errno::EINVAL, what)
+        Refusal::new(errno::EINVAL, reason)
     })
 }
 
-fn missing(call: &Call<'_>) -> Refusal {
+fn not_found(call: &Call<'_>) -> Refusal {
     let section = call.section.unwrap_or("the CIB");
-    let what = match call.input {
-        Some(input) => format!("{} does not exist in {section}", named(input)),
+    let reason = match call.input {
+        Some(input) => format!("{} does not exist in {section}", describe(input)),
         None => format!("{section} does not exist"),
     };
-    Refusal::new(errno::ENXIO, what)
+    Refusal::new(errno::ENXIO, reason)
 }
 
-/// An element as it is called in messages.
-fn named(node: NodeRef<'_>) -> String {
+/// Names an element in a message, such as `<node id="1">`.
+fn describe(node: NodeRef<'_>) -> String {
     match node.xml_id() {
         Some(id) => format!("<{} id=\"{id}\">", node.name()),
         None => format!("<{}>", node.name()),

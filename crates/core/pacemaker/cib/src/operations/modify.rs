@@ -1,30 +1,30 @@
-//! Modification: the first element of the section that has the input's name
-//! and id takes what the input says.
+//! `cib_modify`: merges the input into the first element in the section that has its name and ID.
 
 use ha_xml::{NodeId, NodeRef};
 
 use super::merge::Merge;
-use super::{Done, find, missing, need_input};
-use crate::call::{Call, CallOptions, Refusal, errno};
+use super::{Applied, find, not_found, require_input};
+use crate::call::{Call, CallOptions};
 use crate::editor::Editor;
+use crate::outcome::{Refusal, errno};
 use crate::section;
 
-pub(super) fn modify(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Refusal> {
-    let input = need_input(call)?;
-    let top = section_or_new(editor, call)?;
-    if !update_first(editor, top, input, Merge::of(call))? {
+pub(super) fn modify(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied, Refusal> {
+    let input = require_input(call)?;
+    let top = find_or_create_section(editor, call)?;
+    if !update_first(editor, top, input, Merge::for_call(call))? {
         if !call.has(CallOptions::CAN_CREATE) {
-            return Err(missing(call));
+            return Err(not_found(call));
         }
         editor.add_copy(top, input)?;
     }
     if call.has(CallOptions::MIXED_UPDATE) {
         delete_marked(editor)?;
     }
-    Ok(Done::default())
+    Ok(Applied::default())
 }
 
-/// Merges `input` into the first of its name and id from `top` on; says
+/// Merges `input` into the first element at or below `top` that has its name and ID. Returns
 /// whether there is one.
 pub(super) fn update_first(
     editor: &mut Editor<'_>,
@@ -34,12 +34,12 @@ pub(super) fn update_first(
 ) -> Result<bool, Refusal> {
     let found = find::first_same(editor.document, top, input.name(), input.xml_id());
     let Some(found) = found.map(NodeRef::id) else { return Ok(false) };
-    merge.into(editor, found, input)?;
+    merge.element(editor, found, input)?;
     Ok(true)
 }
 
-/// The section, made where it is missing and its parent is not.
-fn section_or_new(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<NodeId, Refusal> {
+/// Finds the section, or creates it if it is missing and its parent exists.
+fn find_or_create_section(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<NodeId, Refusal> {
     if let Some(found) = section::find(editor.document, call.section) {
         return Ok(found.id());
     }
@@ -56,7 +56,7 @@ fn section_or_new(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<NodeId, Re
     Ok(editor.add_element(parent, name)?)
 }
 
-/// Removes the elements that have an attribute `__delete__` now.
+/// Removes all elements that have a `__delete__` attribute.
 fn delete_marked(editor: &mut Editor<'_>) -> Result<(), Refusal> {
     let Some(mark) = editor.document.find_name("__delete__") else { return Ok(()) };
     let all = editor.document.root().descendants();

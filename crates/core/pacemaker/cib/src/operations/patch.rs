@@ -1,21 +1,23 @@
-//! Patchsets carried out on the CIB.
+//! `cib_apply_diff`: applies a patchset.
 
 use ha_xml::patchset::{self, Check, PatchError};
 use ha_xml::{Escaping, NodeId, NodeRef};
 use pcmk_types::codes::ReturnCode;
 
-use super::Done;
-use crate::call::{Call, Refusal, errno};
+use super::Applied;
+use crate::call::Call;
 use crate::editor::Editor;
+use crate::outcome::{Refusal, errno};
 
-pub(super) fn apply(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Refusal> {
-    let done = Done { compares: true, ..Done::default() };
-    // No patchset is one that changes nothing.
-    let Some(patch) = call.input else { return Ok(done) };
-    // A digest of the whole would tell a restricted user whether he guessed right.
-    let digest = Some(Escaping::of(editor.level)).filter(|_| editor.said.is_none());
+pub(super) fn apply(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied, Refusal> {
+    let applied = Applied { compares_documents: true, ..Applied::default() };
+    // A request without a patchset succeeds and changes nothing.
+    let Some(patch) = call.input else { return Ok(applied) };
+    // [CIB-13] Ignore a restricted user's digest. It covers the whole CIB, so checking it would
+    // confirm a guess of the hidden values.
+    let digest = Some(Escaping::of(editor.level)).filter(|_| editor.stated.is_none());
     let check = Check { version: true, digest };
-    say(editor, patch);
+    mark_stated(editor, patch);
     patchset::apply(editor.document, patch, check).map_err(|error| {
         let code = match error {
             PatchError::TooNew { .. } => ReturnCode::DIFF_RESYNC,
@@ -27,16 +29,16 @@ pub(super) fn apply(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Re
         };
         Refusal::new(code, error.to_string())
     })?;
-    Ok(done)
+    Ok(applied)
 }
 
-/// What a patchset says of elements that are there: format 2 by their paths; of
-/// format 1 it is not looked at, and is all.
-fn say(editor: &mut Editor<'_>, patch: NodeRef<'_>) {
-    if editor.said.is_none() {
+/// [CIB-13] Records the existing elements whose values a patchset states. For format 2, these are
+/// the targets of its modifications. Format 1 is not analysed, and counts as stating every element.
+fn mark_stated(editor: &mut Editor<'_>, patch: NodeRef<'_>) {
+    if editor.stated.is_none() {
         return;
     }
-    let spoken_of: Vec<NodeId> = if patch.attr("format") == Some("2") {
+    let elements: Vec<NodeId> = if patch.attr("format") == Some("2") {
         let changes = patch.elements().filter(|change| change.attr("operation") == Some("modify"));
         let found = changes.filter_map(|change| {
             patchset::find(editor.document, change.attr("path")?, None).map(NodeRef::id)
@@ -47,5 +49,5 @@ fn say(editor: &mut Editor<'_>, patch: NodeRef<'_>) {
         let all = std::iter::once(root).chain(root.descendants());
         all.filter(|node| node.is_element()).map(NodeRef::id).collect()
     };
-    spoken_of.into_iter().for_each(|node| editor.say(node));
+    elements.into_iter().for_each(|node| editor.mark_stated(node));
 }

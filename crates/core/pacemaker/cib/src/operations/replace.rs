@@ -1,5 +1,5 @@
-//! Replacement of the whole CIB, or of the first element in the section that
-//! has the input's name and id.
+//! `cib_replace`: replaces the whole CIB, or the first element in the section that has the input's
+//! name and ID.
 
 use std::fmt::Write as _;
 
@@ -8,14 +8,15 @@ use pcmk_types::FeatureSet;
 use pcmk_types::codes::ReturnCode;
 use sansio::mutant;
 
-use super::{Done, find, missing, need_input};
-use crate::call::{Call, Refusal, errno};
+use super::{Applied, find, not_found, require_input};
+use crate::call::Call;
 use crate::editor::{Editor, is_configuration};
+use crate::outcome::{Refusal, errno};
 use crate::section;
 use crate::version::full_version;
 
-pub(super) fn replace(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Refusal> {
-    let input = need_input(call)?;
+pub(super) fn replace(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied, Refusal> {
+    let input = require_input(call)?;
     if input.is("cib") {
         return replace_all(editor, call, input);
     }
@@ -28,7 +29,7 @@ pub(super) fn replace(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, 
     let section = call.section.filter(|section| !names_input(section));
     let Some(top) = section::find(editor.document, section).map(NodeRef::id) else {
         let code = if lenient { errno::ENXIO } else { errno::EINVAL };
-        return Err(Refusal { code, ..missing(call) });
+        return Err(Refusal { code, ..not_found(call) });
     };
     let same = |node: NodeRef<'_>| {
         let ids = input.xml_id().is_none_or(|id| node.xml_id() == Some(id));
@@ -37,29 +38,29 @@ pub(super) fn replace(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, 
         ids && names
     };
     let found = find::first(editor.node(top), false, same).map(NodeRef::id);
-    let found = found.ok_or_else(|| missing(call))?;
+    let found = found.ok_or_else(|| not_found(call))?;
     if editor.node(found).is(input.name()) {
         replace_one(editor, found, input)?;
     } else {
-        // Only the case of the name differs, which one element cannot change.
+        // The names differ in case, and an element cannot be renamed in place.
         let parent = editor.node(found).parent().expect("below the section").id();
         editor.remove(found)?;
         editor.add_copy(parent, input)?;
     }
-    Ok(Done::default())
+    Ok(Applied::default())
 }
 
-/// Whether it counts differs from release to release: until 2.1.7 when
-/// something differs and the input says the id that is there, in 2.1.8 always,
-/// as a change of the configuration when something differs, from 2.1.9 on
-/// always as a change of the section.
+/// Replaces one element. The effect on the version depends on the Pacemaker release:
+/// - Up to 2.1.7, it is incremented only if something differs and the input has the element's ID.
+/// - In 2.1.8, it is always incremented, but the epoch is raised only if something differs.
+/// - From 2.1.9 on, a replacement always counts as a change of its section.
 fn replace_one(editor: &mut Editor<'_>, node: NodeId, input: NodeRef<'_>) -> Result<(), EditError> {
-    let says_id = editor.node(node).xml_id() == input.xml_id();
-    let before = (editor.dirty, editor.counts_as_configuration);
-    editor.become_like(node, input)?;
+    let has_same_id = editor.node(node).xml_id() == input.xml_id();
+    let before = (editor.dirty, editor.raises_epoch);
+    editor.make_equal(node, input)?;
     if editor.level.edits_leniently() {
-        if !says_id {
-            (editor.dirty, editor.counts_as_configuration) = before;
+        if !has_same_id {
+            (editor.dirty, editor.raises_epoch) = before;
         }
         return Ok(());
     }
@@ -67,40 +68,41 @@ fn replace_one(editor: &mut Editor<'_>, node: NodeId, input: NodeRef<'_>) -> Res
     let keeps_epoch =
         input.is("configuration") && editor.level.keeps_epoch_of_equal_configuration();
     if editor.level.counts_copies() && !keeps_epoch {
-        editor.counts_as_configuration |= is_configuration(editor.node(node));
+        editor.raises_epoch |= is_configuration(editor.node(node));
     }
     Ok(())
 }
 
-/// [CIB-12] A whole CIB is taken when its version is not below ours and its digest,
-/// where it comes with one, is right.
+/// [CIB-12] Replaces the whole CIB. The new version must not be lower than the current one, and the
+/// input must match the request's digest if there is one.
 fn replace_all(
     editor: &mut Editor<'_>,
     call: &Call<'_>,
     input: NodeRef<'_>,
-) -> Result<Done, Refusal> {
-    let (have, new) = (full_version(editor.document.root()), full_version(input));
-    let mut refused = String::new();
+) -> Result<Applied, Refusal> {
+    let (current, new) = (full_version(editor.document.root()), full_version(input));
+    let mut problems = String::new();
     if let Some((digest, set)) = call.digest {
         let escaping = Escaping::of(FeatureSet::parse(set));
         let actual = patchset::digest_for(input, Some(set), escaping);
         if !actual.eq_ignore_ascii_case(digest) {
-            let shown: String = digest.chars().take(40).collect();
-            let _ = write!(refused, "its digest is {actual}, but the request specifies {shown}");
+            let truncated: String = digest.chars().take(40).collect();
+            let _ =
+                write!(problems, "its digest is {actual}, but the request specifies {truncated}");
         }
     }
     let is_older =
-        if mutant::active("CIB-12/weaken") { new.0[..2] < have.0[..2] } else { new < have };
+        if mutant::active("CIB-12/weaken") { new.0[..2] < current.0[..2] } else { new < current };
     if is_older {
-        if !refused.is_empty() {
-            refused.push_str("; ");
+        if !problems.is_empty() {
+            problems.push_str("; ");
         }
-        let _ = write!(refused, "its version {new} is older than the current version {have}");
+        let _ = write!(problems, "its version {new} is older than the current version {current}");
     }
-    if !refused.is_empty() && !mutant::active("CIB-12/remove") {
+    if !problems.is_empty() && !mutant::active("CIB-12/remove") {
         let origin = call.origin.unwrap_or("a client");
-        let what = format!("cannot replace the CIB with the one from {origin}: {refused}");
-        return Err(Refusal::new(ReturnCode::OLD_DATA, what));
+        let reason = format!("cannot replace the CIB with the one from {origin}: {problems}");
+        return Err(Refusal::new(ReturnCode::OLD_DATA, reason));
     }
     let root = editor.document.root().id();
     if !editor.node(root).is("cib") {
@@ -109,6 +111,6 @@ fn replace_all(
             "the root element of the current document is not <cib>",
         ));
     }
-    editor.become_like(root, input)?;
-    Ok(Done { compares: true, whole: true, ..Done::default() })
+    editor.make_equal(root, input)?;
+    Ok(Applied { compares_documents: true, is_whole_document: true, ..Applied::default() })
 }

@@ -1,4 +1,4 @@
-//! Changes of what an expression selects.
+//! Evaluates a request's XPath, and modifies, replaces or deletes its matches.
 
 use std::cell::Cell;
 use std::fmt::Display;
@@ -7,11 +7,12 @@ use ha_xml::xpath::{Evaluation, Found, STEPS, Value, XPath, XPathError};
 use ha_xml::{Document, NodeId, NodeRef};
 
 use super::merge::Merge;
-use super::{Done, modify};
-use crate::call::{Call, CallOptions, Operation, Refusal, errno};
+use super::{Applied, modify};
+use crate::call::{Call, CallOptions, Operation};
 use crate::editor::Editor;
+use crate::outcome::{Refusal, errno};
 
-/// Further steps for each node of the CIB: about a thousand passes over it.
+/// The additional steps for each node of the CIB, which allow about a thousand passes over it.
 const STEPS_PER_NODE: u64 = 1024;
 
 /// The steps that one expression may take. Evaluation blocks the daemon, so only
@@ -23,8 +24,8 @@ pub(crate) fn budget(document: &Document, call: &Call<'_>) -> u64 {
     }
 }
 
-/// The elements that an expression selects. An attribute, text or comment stands
-/// for the element that has it, as in Pacemaker 2.1.
+/// The elements that the request's XPath selects. As in Pacemaker 2.1, selecting an attribute, text
+/// or comment selects the element that has it.
 pub(super) fn select<'a>(
     document: &'a Document,
     call: &Call<'_>,
@@ -33,13 +34,14 @@ pub(super) fn select<'a>(
     Ok(found.into_iter().filter_map(|found| element_of(document, found)).collect())
 }
 
-/// Refuses a deletion or replacement that would not do what its expression says.
+/// [CIB-14] Refuses a deletion or replacement that would remove something other than what its XPath
+/// selects.
 pub(crate) fn check_removal(document: &Document, call: &Call<'_>) -> Result<(), Refusal> {
     let parsed = XPath::parse(call.section.unwrap_or(""));
     if parsed.is_ok_and(|xpath| xpath.selects_only_elements()) {
         return Ok(());
     }
-    only_elements(&matches(document, call)?, call)
+    require_elements(&matches(document, call)?, call)
 }
 
 /// Whether the request deletes or replaces what an expression selects.
@@ -83,7 +85,7 @@ fn element_of<'a>(document: &'a Document, found: Found<'a>) -> Option<NodeRef<'a
 }
 
 /// [CIB-14] Refuses to remove an element in place of its attribute, text or comment.
-fn only_elements(found: &[Found<'_>], call: &Call<'_>) -> Result<(), Refusal> {
+fn require_elements(found: &[Found<'_>], call: &Call<'_>) -> Result<(), Refusal> {
     let affected = if call.has(CallOptions::MULTIPLE) { found.len() } else { 1 };
     for found in found.iter().take(affected) {
         let what = match found {
@@ -100,12 +102,12 @@ fn only_elements(found: &[Found<'_>], call: &Call<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-pub(super) fn change(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Refusal> {
-    // Elements of the view are those of the document.
+pub(super) fn change(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied, Refusal> {
+    // A view keeps the node IDs of its document, so its matches can be edited in the document.
     let document = editor.view.as_ref().unwrap_or(editor.document);
     let found = matches(document, call)?;
     if removes(call) && !call.admitted {
-        only_elements(&found, call)?;
+        require_elements(&found, call)?;
     }
     let elements = found.into_iter().filter_map(|found| element_of(document, found));
     let mut found: Vec<NodeId> = elements.map(NodeRef::id).collect();
@@ -122,29 +124,30 @@ pub(super) fn change(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, R
         Operation::Replace => replace(editor, call, &found)?,
         _ => remove_all(editor, &found)?,
     }
-    Ok(Done::default())
+    Ok(Applied::default())
 }
 
-/// Merges the input into each match or what is in it, until one takes it. One
-/// that does not take it is an error, whatever comes after it.
+/// Merges the input into the first element with its name and ID at or below each match. Without
+/// `multiple`, it stops at the first success. A match without such an element is an error, even if
+/// a later one succeeds.
 fn update(
     editor: &mut Editor<'_>,
     call: &Call<'_>,
     found: &[NodeId],
     multiple: bool,
 ) -> Result<(), Refusal> {
-    let mut all_took_it = true;
+    let mut all_updated = true;
     for node in found {
-        let took = match call.input {
-            Some(input) => modify::update_first(editor, *node, input, Merge::of(call))?,
+        let updated = match call.input {
+            Some(input) => modify::update_first(editor, *node, input, Merge::for_call(call))?,
             None => false,
         };
-        all_took_it &= took;
-        if took && !multiple {
+        all_updated &= updated;
+        if updated && !multiple {
             break;
         }
     }
-    if all_took_it {
+    if all_updated {
         return Ok(());
     }
     let what = format!(
@@ -154,10 +157,10 @@ fn update(
     Err(Refusal::new(errno::ENXIO, what))
 }
 
-/// The input takes the place of the match, at the end of its parent.
+/// Removes each match, and appends the input to its parent.
 fn replace(editor: &mut Editor<'_>, call: &Call<'_>, found: &[NodeId]) -> Result<(), Refusal> {
-    for node in still_there(editor, found) {
-        let parent = editor.node(node).parent().map(NodeRef::id).ok_or_else(whole)?;
+    for node in outermost(editor, found) {
+        let parent = editor.node(node).parent().map(NodeRef::id).ok_or_else(root_selected)?;
         remove_all(editor, &[node])?;
         if let Some(input) = call.input {
             editor.add_copy(parent, input)?;
@@ -166,28 +169,28 @@ fn replace(editor: &mut Editor<'_>, call: &Call<'_>, found: &[NodeId]) -> Result
     Ok(())
 }
 
-/// Removes nodes, of which some may be inside of others or be named twice.
+/// Removes nodes. The list may have duplicates, and descendants of other nodes in it.
 pub(super) fn remove_all(editor: &mut Editor<'_>, nodes: &[NodeId]) -> Result<(), Refusal> {
-    for node in still_there(editor, nodes) {
+    for node in outermost(editor, nodes) {
         if editor.node(node).parent().is_none() {
-            return Err(whole());
+            return Err(root_selected());
         }
         editor.remove(node)?;
     }
     Ok(())
 }
 
-/// Each once, without those that are inside of others.
-fn still_there(editor: &Editor<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
+/// The nodes without duplicates, and without those that are descendants of others.
+fn outermost(editor: &Editor<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
     let all: std::collections::BTreeSet<NodeId> = nodes.iter().copied().collect();
     let mut seen = std::collections::BTreeSet::new();
     let is_inside = |node: NodeId| editor.node(node).ancestors().any(|n| all.contains(&n.id()));
-    let mut left: Vec<NodeId> = nodes.to_vec();
-    left.retain(|node| !is_inside(*node) && seen.insert(*node));
-    left
+    let mut remaining: Vec<NodeId> = nodes.to_vec();
+    remaining.retain(|node| !is_inside(*node) && seen.insert(*node));
+    remaining
 }
 
-fn whole() -> Refusal {
+fn root_selected() -> Refusal {
     Refusal::new(
         errno::EINVAL,
         "the XPath selects the whole CIB, which cannot be deleted or replaced this way",

@@ -1,12 +1,12 @@
-//! Users with permissions, and ways round them.
+//! Restricted users, and their attempts to bypass the ACLs.
 
 use ha_xml::{Document, Form};
 
 use super::{code, element};
 use crate::{Call, CallOptions, Cib, Operation, Outcome};
 
-/// alice may read the configuration but for one value, and write the resources
-/// and the status of her node; bob may do nothing.
+/// alice may read the configuration except for one value, and may write the resources and the
+/// status of one node. bob has no permissions.
 const CIB: &str = r#"<cib crm_feature_set="3.19.6" validate-with="pacemaker-3.9" epoch="5" num_updates="7" admin_epoch="1">
   <configuration>
     <crm_config><cluster_property_set id="o"><nvpair id="o1" name="enable-acl" value="true"/></cluster_property_set></crm_config>
@@ -35,7 +35,7 @@ fn cib() -> Cib {
     Cib::parse(CIB.as_bytes()).unwrap()
 }
 
-fn ask(cib: &mut Cib, user: &str, call: &Call<'_>) -> Outcome {
+fn perform_as(cib: &mut Cib, user: &str, call: &Call<'_>) -> Outcome {
     let before = cib.document().snapshot();
     let outcome = cib.perform(&Call { user: Some(user), ..*call });
     assert!(outcome.is_ok() || cib.document().same_as(&before), "a refusal changed something");
@@ -45,12 +45,12 @@ fn ask(cib: &mut Cib, user: &str, call: &Call<'_>) -> Outcome {
 fn change(user: &str, operation: Operation, section: Option<&str>, input: &str) -> Outcome {
     let input = element(input);
     let call = Call { section, input: Some(input.root()), ..Call::new(operation) };
-    ask(&mut cib(), user, &call)
+    perform_as(&mut cib(), user, &call)
 }
 
 fn answer(user: &str, section: Option<&str>, options: CallOptions) -> (i32, String) {
     let call = Call { section, options, ..Call::new(Operation::Query) };
-    let outcome = ask(&mut cib(), user, &call);
+    let outcome = perform_as(&mut cib(), user, &call);
     let text = outcome.answer.as_ref().map(|answer| answer.to_text(Form::UNFORMATTED));
     (code(&outcome), text.unwrap_or_default())
 }
@@ -106,7 +106,7 @@ pub(super) fn changes_are_judged_by_what_they_do() {
     ];
     for (user, operation, section, input) in refused {
         let outcome = change(user, operation, section, &input);
-        // A whole CIB inside of a section that it has not is no input at all.
+        // A whole CIB that lacks the named section counts as no input.
         let expected = if input.starts_with("<cib><") { -22 } else { -13 };
         assert_eq!(code(&outcome), expected, "{user} {operation:?} {input} {:?}", outcome.reason);
     }
@@ -120,8 +120,8 @@ fn patch(path: &str) -> String {
     )
 }
 
-/// The requests of a transaction are judged one by one, and all of them by the
-/// permissions before the first.
+/// The requests of a transaction are authorized one by one, and together with the permissions from
+/// before the first.
 pub(super) fn transactions_lead_no_way_round() {
     let command = |operation: &str, section: &str, input: &str| {
         format!(
@@ -132,7 +132,7 @@ pub(super) fn transactions_lead_no_way_round() {
     let transaction = |commands: &str| {
         let input = element(&format!("<cib_transaction>{commands}</cib_transaction>"));
         let call = Call { input: Some(input.root()), ..Call::new(Operation::CommitTransaction) };
-        code(&ask(&mut cib(), "alice", &call))
+        code(&perform_as(&mut cib(), "alice", &call))
     };
     let mine = command("cib_modify", "status", "<node_state id='1' join='x'/>");
     let other = command("cib_modify", "status", "<node_state id='2' join='x'/>");
@@ -202,7 +202,7 @@ fn every_mutant_is_found() {
     }
 }
 
-/// Each way to say what a hidden value is, rightly and wrongly: the same refusal.
+/// Every way of stating a hidden value gets the same refusal, whether the value is right or wrong.
 pub(super) fn what_is_hidden_cannot_be_guessed() {
     use Operation::{ApplyPatch, CommitTransaction, Create, Modify, Replace};
     let (all, xpath) = (CallOptions::NONE, CallOptions::XPATH);
@@ -226,20 +226,20 @@ pub(super) fn what_is_hidden_cannot_be_guessed() {
         let asked = |value: &str| {
             let input = element(&words(value));
             let call = Call { section, options, input: Some(input.root()), ..Call::new(operation) };
-            code(&ask(&mut cib(), "alice", &call))
+            code(&perform_as(&mut cib(), "alice", &call))
         };
         let (right, wrong) = (asked("swordfish"), asked("other"));
         assert_eq!((right, wrong), (-13, -13), "{operation:?} {}", words("x"));
     }
-    // Creation does not look at values: an id that is there is told, and is no secret.
+    // A creation ignores values. It reports that the ID exists, which is not secret.
     let there = |value: &str| code(&change("alice", Create, Some("resources"), &pair(value)));
     assert_eq!(there("swordfish"), there("other"));
-    // What she may read she may say.
+    // The user may state a value that the user can read.
     let mine = "<primitive id='p' class='ocf' provider='pacemaker' type='Dummy'/>";
     assert_eq!(code(&change("alice", Modify, Some("resources"), mine)), 0);
 }
 
-/// Ways to say what the hidden value is.
+/// This and the following functions each state the hidden value in a different way.
 fn pair(value: &str) -> String {
     format!("<nvpair id='p-secret' name='password' value='{value}'/>")
 }
@@ -303,7 +303,7 @@ const SECRETS: &str =
     "/cib/configuration/resources/primitive[@id='p']/instance_attributes[@id='p-a']";
 const SECRET: &str = "/cib/configuration/resources/primitive[@id='p']/instance_attributes[@id='p-a']/nvpair[@id='p-secret']";
 
-/// What becomes of a change tells nothing of values that are hidden.
+/// The result of a change reveals no hidden value.
 #[test]
 pub(super) fn no_change_can_be_used_to_guess() {
     use Operation::{Delete, Modify, Replace};
@@ -311,7 +311,7 @@ pub(super) fn no_change_can_be_used_to_guess() {
     let mut outcome = |operation, section: Option<&str>, options, input: &str| {
         let input = element(input);
         let call = Call { section, options, input: Some(input.root()), ..Call::new(operation) };
-        code(&ask(&mut cib, "alice", &call))
+        code(&perform_as(&mut cib, "alice", &call))
     };
     let xpath = CallOptions::XPATH;
     for operation in [Modify, Replace, Delete] {
@@ -320,7 +320,7 @@ pub(super) fn no_change_can_be_used_to_guess() {
             outcome(operation, Some(&section), xpath, "<nvpair id='p-secret'/>")
         };
         assert_eq!(guess("sword"), guess("other"), "{operation:?}");
-        // The same by what a visible element has beside it.
+        // The same applies to selecting a visible element by a hidden one.
         let mut guess = |value: &str| {
             let section = format!("//primitive[.//@value='{value}']");
             outcome(operation, Some(&section), xpath, "<primitive id='p' type='x'/>")
@@ -335,7 +335,7 @@ pub(super) fn no_change_can_be_used_to_guess() {
     let by_value = |value: &str| format!("<nvpair value='{value}'/>");
     let mut guess = |value: &str| outcome(Delete, None, CallOptions::NONE, &by_value(value));
     assert_eq!(guess("swordfish"), guess("other"));
-    // Names and ids are no secret: that he may not is told.
+    // Names and IDs are not secret, so this request is denied.
     assert_eq!(outcome(Delete, Some("//nvpair[@id='p-secret']"), xpath, "<x/>"), -13);
     assert_eq!(outcome(Delete, Some("//nvpair[@id='nothing']"), xpath, "<x/>"), 0);
 }

@@ -1,5 +1,4 @@
-//! The fuzz corpus: requests on a CIB, each also with every third byte of it
-//! left out and changed.
+//! Runs the fuzz corpus of requests, and variants with every third byte removed or changed.
 
 use ha_xml::{Document, Form};
 
@@ -19,7 +18,7 @@ fn requests_are_carried_out_or_leave_everything_as_it_was() {
         let (text, request) = file.split_at(line);
         let mut cib = Cib::parse(text).unwrap();
         cib.index_ids(1);
-        // What is known is shared by the clones.
+        // The clones share the validation cache.
         cib.validate(super::NEWEST).unwrap();
         assert!(run(&cib, request), "{}", String::from_utf8_lossy(request));
         for at in (1..request.len()).step_by(3) {
@@ -33,7 +32,7 @@ fn requests_are_carried_out_or_leave_everything_as_it_was() {
     }
 }
 
-/// Whether a request without restrictions is carried out.
+/// Returns whether the request succeeds for an unrestricted user.
 fn run(cib: &Cib, request: &[u8]) -> bool {
     let Ok(request) = Document::parse(request) else { return false };
     let mut fine = false;

@@ -30,7 +30,7 @@ fn a_transaction_is_admitted_by_its_requests() {
     let transaction = element(&format!(
         "<cib_transaction><cib_command cib_op='cib_delete' cib_section='//@uname' \
          cib_callopt='{}'/></cib_transaction>",
-        CallOptions::XPATH.0
+        CallOptions::XPATH.bits()
     ));
     let commit =
         Call { input: Some(transaction.root()), ..Call::new(Operation::CommitTransaction) };

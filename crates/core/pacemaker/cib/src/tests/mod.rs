@@ -1,5 +1,4 @@
-//! Rules of operations, one by one. What Debian's tool makes of the same
-//! requests is compared in `tests/it`.
+//! The rules of each operation. `tests/it` compares the same requests with Debian's `cibadmin`.
 
 mod access;
 mod corpus;
@@ -10,7 +9,7 @@ use ha_xml::{Document, Escaping, Form, ParseOptions, patchset};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::LegacyCode;
 
-use crate::{Call, CallOptions, Cib, Operation, Outcome, Refresh};
+use crate::{Call, CallOptions, ChangedSections, Cib, Operation, Outcome};
 
 const NEWEST: schema::Version = schema::Version::new(3, 9);
 
@@ -65,8 +64,8 @@ fn code(outcome: &Outcome) -> i32 {
     code
 }
 
-/// What is counted on top does not hide that the version went back, and who
-/// listens is told what it would have been.
+/// The increment does not hide a decreased version, and the outcome has the patchset of the refused
+/// change.
 #[test]
 fn a_version_that_goes_back_is_refused_before_it_is_counted() {
     let input = "<cib epoch='4'><configuration><nodes><node id='1' uname='anna'/></nodes>\
@@ -160,7 +159,7 @@ fn what_the_schema_refuses_is_answered_with_the_reasons() {
     assert!(outcome.violations[0].to_string().contains("color"), "{:?}", outcome.violations);
     let refused = outcome.answer.unwrap().to_text(Form::UNFORMATTED);
     assert!(refused.contains("color=\"red\"") && refused.contains("epoch=\"6\""));
-    // Again, when what is valid is known.
+    // The same with a cached validation state.
     assert!(cib.validate(NEWEST).is_ok());
     assert_eq!(
         code(&run(&mut cib, Operation::Modify, "nodes", "<node id='1' color='red'/>")),
@@ -202,7 +201,7 @@ fn a_whole_cib_is_taken_when_it_is_not_older() {
     assert_eq!(code(&run(&mut cib, Operation::Replace, "", &older)), -205);
     let outcome = run(&mut cib, Operation::Replace, "", &other(6));
     assert!(outcome.is_ok() && outcome.configuration_changed);
-    assert_eq!(outcome.refresh, Refresh::NODES);
+    assert_eq!(outcome.refresh, ChangedSections::NODES);
     assert_eq!(cib.version().0, [1, 7, 0], "a client's is counted on top");
     let digest = element(&other(9));
     let digest =
@@ -211,7 +210,7 @@ fn a_whole_cib_is_taken_when_it_is_not_older() {
         move |call| Call {
             operation: Operation::Replace,
             digest: Some((digest, "3.19.6")),
-            counts: false,
+            increments_version: false,
             ..call
         }
     };
@@ -252,7 +251,7 @@ fn our_patchsets_lead_from_each_document_to_the_next() {
             operation,
             section: Some(section).filter(|section| !section.is_empty()),
             options: CallOptions::NO_MTIME,
-            digests: true,
+            wants_digest: true,
             ..call
         });
         assert!(outcome.is_ok(), "{operation:?} {:?}", outcome.reason);
@@ -411,11 +410,11 @@ fn an_upgrade_raises_admin_epoch_and_is_none_when_there_is_nothing_newer() {
     let again = run_with(&mut cib, "", to(2));
     assert!(again.is_ok() && again.patch.is_none());
     assert_eq!(cib.version().0, [2, 1, 2]);
-    // What is known of the new version is known: changes are judged by it.
+    // Later changes are validated against the new schema.
     assert_eq!(code(&run(&mut cib, Operation::Modify, "nodes", "<node id='1' color='x'/>")), -203);
 }
 
-/// What a whole CIB lacks is counted on from what was there, as the reference has it.
+/// As in Pacemaker, a version attribute that a replacement lacks continues from its old value.
 #[test]
 fn a_count_that_a_replacement_lacks_goes_on() {
     let replace = |updates: &str, name: &str| {
@@ -427,7 +426,7 @@ fn a_count_that_a_replacement_lacks_goes_on() {
     };
     assert_eq!(replace("7", "bob"), (0, Some("8".into())));
     assert_eq!(replace("7", "rob"), (0, Some("0".into())));
-    // It is 0 again, so that it stays away, and the schema wants one.
+    // Resetting it to its old value of 0 does not restore it, and the schema requires it.
     assert_eq!(replace("0", "rob"), (-203, Some("0".into())));
 }
 
@@ -445,11 +444,14 @@ fn a_part_that_is_made_anew_as_it_was_is_not_told() {
         (code(&outcome), outcome.refresh)
     };
     let state = "<node_state id='1' uname='alice' join='member'/>";
-    assert_eq!(replace(state), (0, Refresh::default()));
-    assert_eq!(replace("<node_state id='1' uname='alice' join='down'/>"), (0, Refresh::STATUS));
+    assert_eq!(replace(state), (0, ChangedSections::default()));
+    assert_eq!(
+        replace("<node_state id='1' uname='alice' join='down'/>"),
+        (0, ChangedSections::STATUS)
+    );
 }
 
-/// Listeners apply them one after the other, and compare them with the reference's.
+/// Subscribers apply the deletions in order, so the order must be that of Pacemaker.
 #[test]
 fn what_a_replacement_deletes_is_told_as_it_stood() {
     let mut cib = cib();
@@ -464,7 +466,7 @@ fn what_a_replacement_deletes_is_told_as_it_stood() {
     assert_eq!(paths, [format!("{state}/a[@id='a']/b[@id='b']"), format!("{state}/c[@id='c']")]);
 }
 
-/// Every mutant of the requirements of the document must be found here.
+/// The tests here must detect every mutant of the document's requirements.
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {

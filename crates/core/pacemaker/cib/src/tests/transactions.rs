@@ -1,4 +1,4 @@
-//! Several requests as one.
+//! Transactions.
 
 use ha_xml::{Document, Form, patchset};
 
@@ -46,7 +46,7 @@ fn each_request_is_counted_and_then_the_whole() {
         ],
     );
     assert!(outcome.is_ok() && outcome.configuration_changed, "{:?}", outcome.reason);
-    // Twice for the nodes, once for the whole.
+    // Two increments for the nodes, and one for the transaction.
     assert_eq!(cib.version().0, [1, 8, 0]);
     let patch = outcome.patch.unwrap();
     patchset::apply(&mut copy, patch.root(), patchset::Check { version: true, digest: None })
@@ -67,7 +67,7 @@ fn a_request_that_fails_takes_all_with_it() {
     assert!(outcome.reason.unwrap().starts_with("request 2 of the transaction: "));
     let invalid = command("cib_modify", "nodes", "<node id='1' color='red'/>");
     assert_eq!(code(&commit(&mut cib, &[fine.clone(), invalid])), -203);
-    // What is known of ids is what it was: q is free.
+    // The cache of IDs was rolled back too, so `q` is unused.
     assert_eq!(code(&commit(&mut cib, &[fine])), 0);
     let again =
         command("cib_create", "constraints", "<rsc_location id='q' rsc='p' node='n' score='1'/>");
@@ -85,7 +85,7 @@ fn what_comes_and_goes_within_counts_as_each_does() {
         ],
     );
     assert!(outcome.is_ok());
-    // The configuration is what it was, its epoch is not: that counts as an update.
+    // Only the epoch differs from before, which counts as a status update.
     assert_eq!(cib.version().0, [1, 7, 1]);
     assert!(outcome.configuration_changed, "the epoch is kept on disk");
 }

@@ -1,4 +1,4 @@
-//! CIBs that tests begin with.
+//! The CIBs that the tests start from.
 
 #![allow(clippy::disallowed_methods, reason = "a test reads the shared cases")]
 

@@ -1,4 +1,4 @@
-//! Operations beside Debian's `cibadmin` on files.
+//! Compares the operations with Debian's `cibadmin` working on files.
 
 mod documents;
 mod operations;

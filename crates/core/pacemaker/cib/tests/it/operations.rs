@@ -1,7 +1,7 @@
-//! The same requests to Debian's tool and to this crate, from seeds: the same
-//! document, exit status and answer.
+//! Sends the same generated requests to Debian's `cibadmin` and to this crate, and compares the
+//! document, exit status and output.
 //!
-//! `CIB_COMPARE_SEEDS` makes it longer, `CIB_COMPARE_FROM` starts elsewhere.
+//! `CIB_COMPARE_SEEDS` sets the number of seeds, and `CIB_COMPARE_FROM` the first one.
 
 #![allow(clippy::disallowed_methods, reason = "a test's shell runs the judge")]
 
@@ -65,10 +65,10 @@ fn run(seed: u64, documents: &[String]) -> Result<u64, String> {
         }
         let Some(theirs) = reference.perform(&request) else { return Ok(carried_out) };
         if cib.document().root().descendants().any(|node| node.is("cib")) {
-            // It hides all sections from the reference, and none from us.
+            // A nested `cib` element hides all sections from Pacemaker, but not from Systole.
             return Ok(carried_out);
         }
-        // As the tool reads the file again, which may have lost it.
+        // `cibadmin` adds a missing status section whenever it reads the file.
         cib.ensure_status();
         let before = cib.document().snapshot();
         let ours = perform(&mut cib, &request, &written);
@@ -84,12 +84,12 @@ fn run(seed: u64, documents: &[String]) -> Result<u64, String> {
     Ok(carried_out)
 }
 
-/// Somebody looks at one of them.
+/// Whether only a few seeds were selected, for debugging.
 fn seeds_are_few() -> bool {
     std::env::var("CIB_COMPARE_SEEDS").is_ok_and(|seeds| seeds == "1")
 }
 
-/// What our side makes of a request, in the form that cibadmin tells it.
+/// Executes a request with this crate, and formats the result as `cibadmin` would.
 fn perform(cib: &mut Cib, request: &Request, written: &str) -> Answer {
     let valid = cib.validate(NEWEST);
     let call = Call {
@@ -115,7 +115,7 @@ fn file(cib: &Cib) -> String {
     cib.document().to_text(Form::FORMATTED.escaped(Escaping::Legacy))
 }
 
-/// The lines that one of both has.
+/// The lines that only one of the two answers has.
 fn difference(ours: &Answer, theirs: &Answer) -> String {
     let mut text = format!("exit: ours {}, theirs {}\n", ours.exit, theirs.exit);
     for (ours, theirs) in [(&ours.output, &theirs.output), (&ours.document, &theirs.document)] {

@@ -1,4 +1,4 @@
-//! What holds of every request from seeds, without the reference.
+//! Properties of generated requests that need no comparison with Pacemaker.
 
 use cib::{Call, CallOptions, Cib, Operation};
 use ha_xml::{Document, Escaping, Form, patchset};
@@ -47,7 +47,7 @@ fn check_requests(documents: &[String]) {
     assert!(changed > 80 && refused > 80, "{changed} changed something, {refused} were refused");
 }
 
-/// Whether a request that was carried out changed something.
+/// Returns whether a successful request changed the CIB.
 fn step(cib: &mut Cib, request: &Request, level: FeatureSet) -> Result<bool, ()> {
     let call = Call {
         section: request.section.as_deref(),
@@ -55,12 +55,12 @@ fn step(cib: &mut Cib, request: &Request, level: FeatureSet) -> Result<bool, ()>
         input: request.input.as_ref().map(Document::root),
         level,
         newest_schema: NEWEST,
-        digests: true,
+        wants_digest: true,
         ..Call::new(request.operation)
     };
     cib.ensure_status();
     let before = cib.document().snapshot();
-    // One that was read anew, with nothing known and without an index.
+    // A freshly parsed CIB has no validation cache and no index, and must give the same result.
     let mut fresh = Cib::new(before.snapshot());
     let outcome = cib.perform(&call);
     let again = fresh.perform(&call);
@@ -84,8 +84,8 @@ fn step(cib: &mut Cib, request: &Request, level: FeatureSet) -> Result<bool, ()>
     Ok(outcome.changed)
 }
 
-/// The patchset leads from the document before to the one after. Where twins
-/// without ids are told apart by nothing, the digest says so.
+/// Checks that the patchset transforms the old document into the new one. If siblings without IDs
+/// make a path ambiguous, the digest must detect the mismatch.
 fn applies(
     mut before: Document,
     patch: &Document,
@@ -114,7 +114,7 @@ fn has_twins(document: &Document) -> bool {
     })
 }
 
-/// Both know the operations that cibadmin has.
+/// The operation table covers the operations of `cibadmin`.
 #[test]
 fn every_operation_has_a_name_and_leads_back_from_it() {
     for name in ["cib_query", "cib_create", "cib_modify", "cib_replace", "cib_delete", "cib_erase"]

@@ -1,4 +1,4 @@
-//! Debian's `cibadmin` on a file. Needs the package pacemaker-cli-utils.
+//! Runs Debian's `cibadmin` on a file. Needs the package pacemaker-cli-utils.
 
 #![allow(clippy::disallowed_methods, reason = "a test's shell runs the judge")]
 
@@ -10,17 +10,17 @@ use ha_xml::{Document, Form};
 
 use crate::requests::Request;
 
-/// What came of a request.
+/// The result of a request.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Answer {
     pub(crate) exit: i32,
-    /// What is answered; of refusals only what could not be created.
+    /// The output. For a refusal, it has only the elements that could not be created.
     pub(crate) output: String,
     /// The file afterwards.
     pub(crate) document: String,
 }
 
-/// A folder of its own with a CIB in it.
+/// A temporary directory with a CIB file.
 pub(crate) struct Reference {
     folder: PathBuf,
 }
@@ -34,7 +34,7 @@ impl Reference {
         Self { folder }
     }
 
-    /// Carries a request out; nothing when the tool ended by a signal.
+    /// Executes a request. Returns `None` if the tool was killed by a signal.
     pub(crate) fn perform(&self, request: &Request) -> Option<Answer> {
         let mut command = Command::new("cibadmin");
         command.env("CIB_file", self.folder.join("cib.xml")).env_remove("CIB_user");
@@ -93,7 +93,7 @@ pub(crate) fn arguments(request: &Request) -> Vec<String> {
     arguments
 }
 
-/// What cibadmin prints of an answer.
+/// The text that `cibadmin` prints for a reply.
 pub(crate) fn printed(answer: &Document, request: &Request) -> String {
     if !request.options.has(CallOptions::XPATH_ADDRESS) {
         return answer.to_text(Form::FORMATTED.escaped(ha_xml::Escaping::Legacy));

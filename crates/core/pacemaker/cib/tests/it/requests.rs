@@ -1,5 +1,5 @@
-//! Requests from seeds: parts of the document changed a little, in all
-//! operations and options.
+//! Generates requests from a seed: slightly changed parts of the document, with all operations and
+//! options.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use cib::{CallOptions, Operation};
 use ha_xml::{Document, Form, Kind, NodeId, NodeRef, patchset};
 use sansio::Rng;
 
-/// A request as both sides are given it.
+/// A request for both implementations.
 pub(crate) struct Request {
     pub(crate) operation: Operation,
     pub(crate) section: Option<String>,
@@ -16,8 +16,8 @@ pub(crate) struct Request {
 }
 
 impl Request {
-    /// A patchset with a path that does not start at the root: the reference takes
-    /// the document itself for an element then, and what comes of it is chance.
+    /// Whether this is a patchset with a relative path. Pacemaker then treats the document node as
+    /// an element, with unpredictable results.
     pub(crate) fn is_about_the_document(&self) -> bool {
         let input = self.input.as_ref().filter(|_| self.operation == Operation::ApplyPatch);
         let changes = input.into_iter().flat_map(|input| input.root().elements());
@@ -153,7 +153,7 @@ fn element<'a>(document: &'a Document, rng: &mut Rng) -> NodeRef<'a> {
 /// A part of the document, changed.
 fn input(document: &Document, section: &mut Option<String>, rng: &mut Rng) -> Document {
     let node = element(document, rng);
-    // Where it belongs, in most cases.
+    // Usually name the section that the element belongs to.
     if rng.chance(500)
         && let Some(name) = section
     {
@@ -193,7 +193,7 @@ fn bare(node: NodeRef<'_>) -> Document {
     new
 }
 
-/// The whole way to an element, with ids alone.
+/// An element inside its ancestors, which have only their IDs.
 fn around(node: NodeRef<'_>) -> Document {
     let mut line: Vec<_> = node.ancestors().collect();
     line.reverse();
@@ -259,7 +259,7 @@ pub(crate) fn change(input: &mut Document, stock: &Document, rng: &mut Rng) {
     }
 }
 
-/// A patchset to the document changed, which raises its version in most cases.
+/// A patchset with a small change. It usually raises the version.
 fn patch(document: &Document, rng: &mut Rng) -> Option<Document> {
     let mut new = document.snapshot();
     for _ in 0..1 + rng.below(3) {

@@ -1,16 +1,16 @@
-//! Which changes may be a user's.
+//! Which changes a user may make.
 
 use ha_xml::{Document, Kind};
 
-use super::{add, alice, alices, by_id, changed, cib, judged, named, refusal, set};
+use super::{add, alice, by_id, changed, check_change, cib, cib_for_alice, named, refusal, set};
 
 const PASSWORDS: &str = "write //resources\ndeny //nvpair[@name='password']";
 
 #[test]
 pub(super) fn attributes_need_permission_to_write() {
-    let doc = alices(PASSWORDS);
+    let doc = cib_for_alice(PASSWORDS);
     let stop = |doc: &mut Document| set(doc, "a-role", "value", "Stopped");
-    assert_eq!(judged(&doc, stop), Ok(()));
+    assert_eq!(check_change(&doc, stop), Ok(()));
     assert_eq!(
         refusal(&doc, |doc| set(doc, "a-secret", "value", "x")),
         "user \"alice\" may not change value of /cib/configuration/resources/group[@id='g']/\
@@ -28,105 +28,104 @@ pub(super) fn attributes_need_permission_to_write() {
         doc.remove_attr(node, "uname");
     };
     refusal(&doc, gone);
-    refusal(&alices("read /cib"), stop);
-    // Permission to read does not take permission to write away.
-    assert_eq!(judged(&alices("write /cib\nread //nvpair"), stop), Ok(()));
-    assert_eq!(judged(&alices("write //nvpair\ndeny /cib"), stop), Ok(()));
+    refusal(&cib_for_alice("read /cib"), stop);
+    // A read permission does not override an inherited write permission.
+    assert_eq!(check_change(&cib_for_alice("write /cib\nread //nvpair"), stop), Ok(()));
+    assert_eq!(check_change(&cib_for_alice("write //nvpair\ndeny /cib"), stop), Ok(()));
 }
 
 #[test]
 pub(super) fn an_attribute_cannot_be_used_to_forge_what_is_denied() {
-    let doc = alices(PASSWORDS);
+    let doc = cib_for_alice(PASSWORDS);
     let said = refusal(&doc, |doc| set(doc, "a-role", "name", "password"));
     assert!(said.contains("change name of") && said.contains("to this value"), "{said}");
-    // Nor does a name give what its bearer may be written by.
-    let doc = alices("write //nvpair[@name='target-role']");
+    // Renaming an element to a writable name does not make it writable.
+    let doc = cib_for_alice("write //nvpair[@name='target-role']");
     refusal(&doc, |doc| set(doc, "a-secret", "name", "target-role"));
-    assert_eq!(judged(&doc, |doc| set(doc, "a-role", "name", "other")), Ok(()));
+    assert_eq!(check_change(&doc, |doc| set(doc, "a-role", "name", "other")), Ok(()));
 }
 
 #[test]
 fn what_comes_to_nothing_is_no_change() {
-    let doc = alices("read /cib");
+    let doc = cib_for_alice("read /cib");
     let there_and_back = |doc: &mut Document| {
         set(doc, "a-role", "value", "Stopped");
         set(doc, "a-role", "value", "Started");
         let node = add(doc, by_id(doc, "g"), "primitive", &[("id", "x"), ("type", "y")]);
         doc.remove(node).unwrap();
-        // As long as the order of attributes means nothing.
+        // The order of attributes is ignored.
         let node = by_id(doc, "a-secret");
         doc.remove_attr(node, "name");
         set(doc, "a-secret", "name", "password");
     };
-    assert_eq!(judged(&doc, there_and_back), Ok(()));
+    assert_eq!(check_change(&doc, there_and_back), Ok(()));
 }
 
 #[test]
 pub(super) fn deleting_needs_permission_to_write() {
     let delete = |id: &'static str| move |doc: &mut Document| doc.remove(by_id(doc, id)).unwrap();
-    let doc = alices(PASSWORDS);
-    assert_eq!(judged(&doc, delete("b")), Ok(()));
+    let doc = cib_for_alice(PASSWORDS);
+    assert_eq!(check_change(&doc, delete("b")), Ok(()));
     let said = refusal(&doc, delete("a-secret"));
     assert!(said.contains("delete /cib") && said.contains("denies it"), "{said}");
     let said = refusal(&doc, delete("1"));
     assert!(said.contains("no ACL permission"), "{said}");
-    refusal(&alices("read /cib"), delete("b"));
-    // With what is around it, also what is denied can go.
-    assert_eq!(judged(&doc, delete("a")), Ok(()));
+    refusal(&cib_for_alice("read /cib"), delete("b"));
+    // A denied element can be deleted together with a writable ancestor.
+    assert_eq!(check_change(&doc, delete("a")), Ok(()));
     let one_by_one = |doc: &mut Document| {
         delete("a-secret")(doc);
         delete("a")(doc);
     };
-    assert_eq!(judged(&doc, one_by_one), Ok(()));
+    assert_eq!(check_change(&doc, one_by_one), Ok(()));
 }
 
 #[test]
 pub(super) fn creating_needs_permission_in_the_document_after() {
-    let doc = alices("write //nvpair[@name='target-role']\ndeny //nvpair[@name='password']");
+    let doc = cib_for_alice("write //nvpair[@name='target-role']\ndeny //nvpair[@name='password']");
     let pair = |doc: &mut Document, id: &'static str, attrs: &[(&str, &str)]| {
         add(doc, by_id(doc, id), "nvpair", attrs);
     };
     let role = |doc: &mut Document| pair(doc, "a-meta", &[("id", "x"), ("name", "target-role")]);
-    assert_eq!(judged(&doc, role), Ok(()));
+    assert_eq!(check_change(&doc, role), Ok(()));
     let said = refusal(&doc, |doc| pair(doc, "a-meta", &[("id", "x"), ("name", "other")]));
     assert!(said.contains("create /cib") && said.contains("no ACL permission"), "{said}");
     let said = refusal(&doc, |doc| pair(doc, "a-meta", &[("id", "x"), ("name", "password")]));
     assert!(said.contains("denies it"), "{said}");
-    // What has but an id is free, what is in it is not.
+    // An element with only an ID needs no permission, but its children do.
     let scaffold = |doc: &mut Document| {
         let meta = add(doc, by_id(doc, "b"), "meta_attributes", &[("id", "b-meta")]);
         doc.insert_content(meta, None, Kind::Comment, "free").unwrap();
         role(doc);
     };
-    assert_eq!(judged(&doc, scaffold), Ok(()));
+    assert_eq!(check_change(&doc, scaffold), Ok(()));
     let filled = |doc: &mut Document| {
         let meta = add(doc, by_id(doc, "b"), "meta_attributes", &[("id", "b-meta")]);
         add(doc, meta, "nvpair", &[("id", "x"), ("name", "other")]);
     };
     refusal(&doc, filled);
-    // But not for who has no permission at all.
+    // This exception does not apply to a user without any permission.
     let nobody = cib("<acl_target id='alice'/>");
     refusal(&nobody, |doc| {
         add(doc, by_id(doc, "b"), "meta_attributes", &[("id", "b-meta")]);
     });
-    // What was denied before around it denies on.
-    let doc = alices("write //group\ndeny //primitive[@type='Dummy']");
+    // A `deny` that applied to the parent before the change still applies.
+    let doc = cib_for_alice("write //group\ndeny //primitive[@type='Dummy']");
     let opened = |doc: &mut Document| {
         add(doc, by_id(doc, "b"), "meta_attributes", &[("id", "x"), ("score", "1")]);
     };
     refusal(&doc, opened);
 }
 
-/// CVE-2015-1867: what was added was not looked at, and who could read made
-/// himself an administrator.
+/// CVE-2015-1867: additions were not checked, so a read-only user could become an administrator.
 #[test]
 pub(super) fn who_may_only_read_gives_himself_nothing() {
-    let doc = alices("read /cib");
+    let doc = cib_for_alice("read /cib");
     let everything = [("id", "all"), ("kind", "write"), ("xpath", "/cib")];
     refusal(&doc, |doc| {
         add(doc, by_id(doc, "r"), "acl_permission", &everything);
     });
-    // A reference to a role has but an id, which is enough in this section.
+    // A role reference has only an ID, but that is enough to grant the role.
     let with_admin = cib("<acl_target id='alice'><role id='r'/></acl_target>\
          <acl_role id='r'><acl_permission id='p' kind='read' xpath='/cib'/></acl_role>\
          <acl_role id='admin'><acl_permission id='q' kind='write' xpath='/cib'/></acl_role>");
@@ -141,7 +140,7 @@ pub(super) fn who_may_only_read_gives_himself_nothing() {
         let acls = named(doc, "acls");
         doc.insert_content(acls, None, Kind::Comment, "mine").unwrap();
     });
-    // Nor when the whole section is new.
+    // Creating the whole section is refused too.
     refusal(&with_admin, |doc| {
         let text = "<acls><acl_target id='alice'><role id='admin'/></acl_target></acls>";
         let acls = Document::parse(text.as_bytes()).unwrap();
@@ -149,13 +148,13 @@ pub(super) fn who_may_only_read_gives_himself_nothing() {
         doc.remove(old).unwrap();
         doc.insert_copy(parent, None, acls.root()).unwrap();
     });
-    // A second one would make both void.
+    // A second section would void both.
     refusal(&with_admin, |doc| {
         add(doc, named(doc, "configuration"), "acls", &[]);
     });
     refusal(&with_admin, |doc| set(doc, "alice", "name", "someone"));
     refusal(&with_admin, |doc| doc.remove(named(doc, "acls")).unwrap());
-    // The switch itself.
+    // The user cannot turn `enable-acl` off.
     refusal(&doc, |doc| set(doc, "o-acl", "value", "false"));
     refusal(&doc, |doc| doc.remove(by_id(doc, "o-acl")).unwrap());
     refusal(&doc, |doc| {
@@ -167,13 +166,13 @@ pub(super) fn who_may_only_read_gives_himself_nothing() {
 
 #[test]
 fn what_a_change_gives_counts_only_for_the_next() {
-    // Who may write permissions gives himself more, and cannot use it at once.
-    let doc = alices("write //acls");
+    // A user who may write the ACLs can add a permission, but cannot use it in the same change.
+    let doc = cib_for_alice("write //acls");
     let grant = |doc: &mut Document| {
         let attrs = [("id", "all"), ("kind", "write"), ("xpath", "/cib")];
         add(doc, by_id(doc, "r"), "acl_permission", &attrs);
     };
-    assert_eq!(judged(&doc, grant), Ok(()));
+    assert_eq!(check_change(&doc, grant), Ok(()));
     refusal(&doc, |doc| {
         grant(doc);
         set(doc, "1", "uname", "x");
@@ -182,7 +181,7 @@ fn what_a_change_gives_counts_only_for_the_next() {
 
 #[test]
 fn an_element_that_is_replaced_is_compared_with_what_it_was() {
-    let doc = alices("read /cib\nwrite //nvpair[@name='target-role']");
+    let doc = cib_for_alice("read /cib\nwrite //nvpair[@name='target-role']");
     let replace = |from: &'static str, to: &'static str| {
         move |doc: &mut Document| {
             let old = by_id(doc, "a");
@@ -194,20 +193,20 @@ fn an_element_that_is_replaced_is_compared_with_what_it_was() {
             doc.insert_copy(parent, next, new.root()).unwrap();
         }
     };
-    assert_eq!(judged(&doc, replace("", "")), Ok(()));
-    assert_eq!(judged(&doc, replace("Started", "Stopped")), Ok(()));
+    assert_eq!(check_change(&doc, replace("", "")), Ok(()));
+    assert_eq!(check_change(&doc, replace("Started", "Stopped")), Ok(()));
     refusal(&doc, replace("swordfish", "x"));
     refusal(&doc, replace("type=\"Dummy\"", "type=\"Other\""));
     refusal(&doc, replace("</meta", "<nvpair id=\"n\" name=\"x\"/></meta"));
     assert_eq!(
-        judged(&doc, replace("<meta_attributes", "<operations id=\"y\"/><meta_attributes")),
+        check_change(&doc, replace("<meta_attributes", "<operations id=\"y\"/><meta_attributes")),
         Ok(())
     );
-    // A writable element is no cover for taking out what is denied in it.
-    let doc = alices("write //primitive\ndeny //nvpair[@name='password']");
+    // Replacing a writable element must not remove a denied descendant.
+    let doc = cib_for_alice("write //primitive\ndeny //nvpair[@name='password']");
     let secret = "<nvpair id=\"a-secret\" name=\"password\" value=\"swordfish\"/>";
     refusal(&doc, replace(secret, ""));
-    assert_eq!(judged(&doc, replace("type=\"Dummy\"", "type=\"Other\"")), Ok(()));
+    assert_eq!(check_change(&doc, replace("type=\"Dummy\"", "type=\"Other\"")), Ok(()));
 }
 
 #[test]
@@ -218,16 +217,16 @@ pub(super) fn what_is_not_his_keeps_its_order() {
             doc.reorder(node, Some(other)).unwrap();
         }
     };
-    let doc = alices("read /cib");
+    let doc = cib_for_alice("read /cib");
     let said = refusal(&doc, before("b", "a"));
     assert!(said.contains("may not move /cib/configuration/resources/group"), "{said}");
-    // Whether this one went down or those went up is the same.
-    let doc = alices("write //primitive[@id='b']");
-    assert_eq!(judged(&doc, before("b", "a")), Ok(()));
-    assert_eq!(judged(&doc, before("a", "c")), Ok(()));
+    // Moving one element down is the same as moving the others up.
+    let doc = cib_for_alice("write //primitive[@id='b']");
+    assert_eq!(check_change(&doc, before("b", "a")), Ok(()));
+    assert_eq!(check_change(&doc, before("a", "c")), Ok(()));
     refusal(&doc, before("c", "a"));
-    // What is new or gone moves nothing.
-    let doc = alices("write //primitive[@type='Stateful']\nwrite //*[@id='b']");
+    // Creations and deletions are not moves.
+    let doc = cib_for_alice("write //primitive[@type='Stateful']\nwrite //*[@id='b']");
     let insert = |doc: &mut Document| {
         let (parent, first) = (by_id(doc, "g"), by_id(doc, "a"));
         let new = doc.insert_element(parent, Some(first), "primitive").unwrap();
@@ -235,30 +234,31 @@ pub(super) fn what_is_not_his_keeps_its_order() {
         doc.set_attr(new, "type", "Stateful").unwrap();
         doc.remove(by_id(doc, "b")).unwrap();
     };
-    assert_eq!(judged(&doc, insert), Ok(()));
-    // There and back again.
-    let doc = alices("read /cib");
+    assert_eq!(check_change(&doc, insert), Ok(()));
+    // Moving an element and moving it back is no change.
+    let doc = cib_for_alice("read /cib");
     let there_and_back = |doc: &mut Document| {
         before("b", "a")(doc);
         before("a", "b")(doc);
     };
-    assert_eq!(judged(&doc, there_and_back), Ok(()));
+    assert_eq!(check_change(&doc, there_and_back), Ok(()));
 }
 
 #[test]
 fn another_root_is_everything_gone() {
-    let doc = alices("write //resources");
+    let doc = cib_for_alice("write //resources");
     let other = Document::parse(b"<cib id='1'/>").unwrap();
     assert!(alice(&doc).judge_replaced(&doc, &other).is_err());
-    let doc = alices("write /cib");
+    let doc = cib_for_alice("write /cib");
     assert!(alice(&doc).judge_replaced(&doc, &Document::parse(b"<x a='1'/>").unwrap()).is_err());
     assert_eq!(alice(&doc).judge_replaced(&doc, &doc.snapshot()), Ok(()));
 }
 
 #[test]
 fn judging_costs_what_was_touched() {
-    let doc =
-        alices(&"write //nvpair[@name='target-role']\nread /cib\ndeny //*[@id='x']\n".repeat(60));
+    let doc = cib_for_alice(
+        &"write //nvpair[@name='target-role']\nread /cib\ndeny //*[@id='x']\n".repeat(60),
+    );
     let mut large = doc.snapshot();
     let group = by_id(&large, "g");
     for number in 0..20_000 {
@@ -266,10 +266,10 @@ fn judging_costs_what_was_touched() {
     }
     let (after, changes) = changed(&large, |doc| set(doc, "a-role", "value", "Stopped"));
     let acl = alice(&large);
-    let marks = crate::acl::marks::Marks::of(&acl, &after).unwrap();
+    let marks = crate::acl::marks::Evaluator::new(&acl, &after).unwrap();
     let node = changes.with_attrs_changed(&after).next().unwrap();
-    marks.standing(after.node(node.id())).unwrap();
-    // Each permission at each element of the way down, with its predicate.
-    assert!(marks.spent(&acl) < 180 * 7 * 4, "{} steps", marks.spent(&acl));
+    marks.write_access(after.node(node.id())).unwrap();
+    // Each permission costs a few steps at each ancestor, including its predicate.
+    assert!(marks.steps_used(&acl) < 180 * 7 * 4, "{} steps", marks.steps_used(&acl));
     assert_eq!(acl.judge(&after, &changes), Ok(()));
 }

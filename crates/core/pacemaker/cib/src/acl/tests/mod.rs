@@ -1,3 +1,4 @@
+//! Helpers for the ACL tests, and the test of the mutants.
 mod changes;
 mod properties;
 mod rules;
@@ -7,7 +8,7 @@ use ha_xml::{Changes, Document, Form, NodeId};
 
 use crate::acl::{Acl, Denied};
 
-/// A CIB whose users have these permissions; `acls` is the content of the section.
+/// A CIB with ACLs enabled. `acls` is the content of that section.
 fn cib(acls: &str) -> Document {
     let text = format!(
         "<cib epoch='1'><configuration>\
@@ -25,8 +26,8 @@ fn cib(acls: &str) -> Document {
     Document::parse(text.as_bytes()).expect("a document of the test")
 }
 
-/// A CIB in which `alice` has the permissions given, one in a line: kind and expression.
-fn alices(permissions: &str) -> Document {
+/// A CIB in which `alice` has these permissions. Each line has a kind and an XPath.
+fn cib_for_alice(permissions: &str) -> Document {
     let lines = permissions.lines().map(str::trim).filter(|line| !line.is_empty()).enumerate();
     let permissions: String = lines
         .map(|(number, line)| {
@@ -58,7 +59,7 @@ fn named(doc: &Document, name: &str) -> NodeId {
     doc.root().descendants().find(|node| node.is(name)).expect("it is there").id()
 }
 
-/// The document with a change, and its log.
+/// Applies a change to a copy of the document. Returns the copy and the change log.
 fn changed(doc: &Document, change: impl FnOnce(&mut Document)) -> (Document, Changes) {
     let mut after = doc.snapshot();
     after.begin();
@@ -67,8 +68,8 @@ fn changed(doc: &Document, change: impl FnOnce(&mut Document)) -> (Document, Cha
     (after, changes)
 }
 
-/// What becomes of a change of alice's; by its log and as a new document alike.
-fn judged(doc: &Document, change: impl FnOnce(&mut Document)) -> Result<(), Denied> {
+/// Checks a change by alice, both from its log and as a replacement. The results must agree.
+fn check_change(doc: &Document, change: impl FnOnce(&mut Document)) -> Result<(), Denied> {
     let (after, changes) = changed(doc, change);
     let verdict = alice(doc).judge(&after, &changes);
     let replaced = alice(doc).judge_replaced(doc, &after);
@@ -77,7 +78,7 @@ fn judged(doc: &Document, change: impl FnOnce(&mut Document)) -> Result<(), Deni
 }
 
 fn refusal(doc: &Document, change: impl FnOnce(&mut Document)) -> String {
-    judged(doc, change).expect_err("refused").to_string()
+    check_change(doc, change).expect_err("refused").to_string()
 }
 
 fn set(doc: &mut Document, id: &str, name: &str, value: &str) {
@@ -93,7 +94,7 @@ fn add(doc: &mut Document, parent: NodeId, name: &str, attrs: &[(&str, &str)]) -
     node
 }
 
-/// The tests that find the mutants.
+/// The tests that detect the mutants.
 #[cfg(debug_assertions)]
 const RULES: &[fn()] = &[
     rules::who_is_restricted,
@@ -106,7 +107,7 @@ const RULES: &[fn()] = &[
     changes::what_is_not_his_keeps_its_order,
 ];
 
-/// Every planted mistake makes one of the rules' tests fail.
+/// Every mutant makes one of the tests fail.
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {

@@ -1,4 +1,4 @@
-//! What holds of all documents, permissions and changes.
+//! Properties that hold for generated documents, permissions and changes.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +6,8 @@ use ha_xml::xpath::{Found, XPath};
 use ha_xml::{Document, NodeId, NodeRef};
 use sansio::Rng;
 
-use super::{alices, by_id, changed};
-use crate::acl::rules::Kind;
+use super::{by_id, changed, cib_for_alice};
+use crate::acl::rules::PermissionKind;
 use crate::acl::{Acl, ReadablePatch, readable_patch};
 
 const NAMES: [&str; 4] = ["a", "b", "c", "nvpair"];
@@ -44,7 +44,7 @@ fn permissions(rng: &mut Rng) -> String {
 }
 
 fn document(rng: &mut Rng) -> Document {
-    let mut doc = alices(&permissions(rng));
+    let mut doc = cib_for_alice(&permissions(rng));
     let group = by_id(&doc, "g");
     doc.remove(group).expect("not the root");
     let resources = super::named(&doc, "resources");
@@ -96,22 +96,23 @@ fn change(doc: &mut Document, rng: &mut Rng) {
     }
 }
 
-/// Readable by a search of each permission, and a walk up from each element.
+/// An independent implementation of readability: it evaluates each XPath, then walks up from the
+/// node.
 fn readable_by_search(doc: &Document, node: NodeRef<'_>) -> bool {
     let acl = super::alice(doc);
-    let mut said: BTreeMap<NodeId, Vec<Kind>> = BTreeMap::new();
+    let mut kinds_by_node: BTreeMap<NodeId, Vec<PermissionKind>> = BTreeMap::new();
     let section = doc.root().descendants().filter(|node| node.is("acl_permission"));
-    for (rule, permission) in acl.rules.iter().zip(section) {
+    for (rule, permission) in acl.permissions.iter().zip(section) {
         let xpath = XPath::parse(permission.attr("xpath").expect("of the test")).expect("valid");
         for found in xpath.select(doc).expect("nodes") {
             let Found::Node(found) = found else { panic!("not of the test") };
-            said.entry(found.id()).or_default().push(rule.kind);
+            kinds_by_node.entry(found.id()).or_default().push(rule.kind);
         }
     }
     let nothing = Vec::new();
     for node in std::iter::once(node).chain(node.ancestors()) {
-        let kinds = said.get(&node.id()).unwrap_or(&nothing);
-        if kinds.contains(&Kind::Deny) {
+        let kinds = kinds_by_node.get(&node.id()).unwrap_or(&nothing);
+        if kinds.contains(&PermissionKind::Deny) {
             return false;
         }
         if !kinds.is_empty() {
@@ -157,7 +158,7 @@ fn a_view_of_a_view_is_the_same_and_the_verdict_is_of_the_outcome() {
         let (logged, replaced) = (acl.judge(&after, &changes), acl.judge_replaced(&doc, &after));
         assert_eq!(logged.is_ok(), replaced.is_ok(), "seed {seed}: {logged:?} {replaced:?}");
         verdicts[usize::from(logged.is_ok())] += 1;
-        // The same by taking all out and putting all back.
+        // The result is the same if all resources are deleted and created again.
         let (again, changes) = changed(&doc, |doc| {
             let resources = super::named(doc, "resources");
             let old: Vec<NodeId> = doc.node(resources).children().map(NodeRef::id).collect();
@@ -171,16 +172,20 @@ fn a_view_of_a_view_is_the_same_and_the_verdict_is_of_the_outcome() {
         assert!(again.same_as(&after));
         let rebuilt = acl.judge(&again, &changes);
         assert_eq!(logged.is_ok(), rebuilt.is_ok(), "seed {seed}: {logged:?} {rebuilt:?}");
-        // Without any permission, no change at all.
-        let nobody = Acl::of(&doc, "bob", &[]);
-        assert_eq!(nobody.judge(&again, &changes).is_ok(), again.same_as(&doc), "seed {seed}");
+        // A user without permissions may change nothing.
+        let no_permissions = Acl::of(&doc, "bob", &[]);
+        assert_eq!(
+            no_permissions.judge(&again, &changes).is_ok(),
+            again.same_as(&doc),
+            "seed {seed}"
+        );
     }
     assert!(verdicts.iter().all(|n| *n > 40), "{verdicts:?}");
 }
 
 #[test]
 fn patches_lead_from_view_to_view() {
-    let mut told = 0;
+    let mut partial_patches = 0;
     for seed in 0..200 {
         let mut rng = Rng::new(seed);
         let doc = document(&mut rng);
@@ -192,7 +197,7 @@ fn patches_lead_from_view_to_view() {
                 let mut view = old.expect("something is told");
                 ha_xml::patchset::apply(&mut view, patch.root(), Default::default()).expect("fits");
                 assert!(view.same_as(&new.expect("something is told")), "seed {seed}");
-                told += 1;
+                partial_patches += 1;
             }
             ReadablePatch::Whole => {
                 assert!(old.is_some_and(|old| old.same_as(&doc)));
@@ -204,5 +209,5 @@ fn patches_lead_from_view_to_view() {
             }
         }
     }
-    assert!(told > 50, "{told}");
+    assert!(partial_patches > 50, "{partial_patches}");
 }

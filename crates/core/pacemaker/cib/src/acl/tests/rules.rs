@@ -1,9 +1,9 @@
-//! Who is restricted, and by what.
+//! Which users are restricted, and which permissions they get.
 
 use ha_xml::Document;
 
-use super::{alices, cib};
-use crate::acl::{Acl, needed};
+use super::{cib, cib_for_alice};
+use crate::acl::{Acl, is_required};
 
 fn with_options(sets: &str) -> Document {
     let text = format!("<cib><configuration><crm_config>{sets}</crm_config></configuration></cib>");
@@ -21,28 +21,28 @@ fn set(id: &str, attrs: &str, value: &str) -> String {
 pub(super) fn who_is_restricted() {
     let doc = cib("");
     for user in ["alice", "Root", "root2", "hacluster ", "0"] {
-        assert!(needed(&doc, user), "{user}");
+        assert!(is_required(&doc, user), "{user}");
     }
     for user in ["root", "hacluster", ""] {
-        assert!(!needed(&doc, user), "{user}");
+        assert!(!is_required(&doc, user), "{user}");
     }
 }
 
 #[test]
 fn the_option_in_all_its_forms() {
     for yes in ["true", "TRUE", "on", "yes", "y", "Y", "1"] {
-        assert!(needed(&with_options(&set("a", "", yes)), "alice"), "{yes}");
+        assert!(is_required(&with_options(&set("a", "", yes)), "alice"), "{yes}");
     }
     for no in ["false", "no", "0", "", "2", "truely", "enabled"] {
-        assert!(!needed(&with_options(&set("a", "", no)), "alice"), "{no}");
+        assert!(!is_required(&with_options(&set("a", "", no)), "alice"), "{no}");
     }
-    assert!(!needed(&with_options(""), "alice"));
-    assert!(!needed(&Document::parse(b"<cib/>").unwrap(), "alice"));
+    assert!(!is_required(&with_options(""), "alice"));
+    assert!(!is_required(&Document::parse(b"<cib/>").unwrap(), "alice"));
 }
 
 #[test]
 fn the_installers_set_counts_first_then_the_score_then_the_place() {
-    let two = |a: String, b: String| needed(&with_options(&(a + &b)), "alice");
+    let two = |a: String, b: String| is_required(&with_options(&(a + &b)), "alice");
     assert!(two(set("a", "", "true"), set("b", "", "false")));
     assert!(!two(set("a", "", "true"), set("b", "score='1'", "false")));
     assert!(!two(set("a", "score='5'", "true"), set("b", "score='INFINITY'", "false")));
@@ -55,9 +55,9 @@ fn the_installers_set_counts_first_then_the_score_then_the_place() {
 fn a_set_with_a_rule_can_switch_on_but_not_off() {
     let ruled =
         |value| set("a", "score='9'", value).replace("</cluster", "<rule id='r'/></cluster");
-    assert!(needed(&with_options(&(ruled("false") + &set("b", "", "true"))), "alice"));
-    assert!(needed(&with_options(&(ruled("true") + &set("b", "", "false"))), "alice"));
-    assert!(!needed(&with_options(&ruled("false")), "alice"));
+    assert!(is_required(&with_options(&(ruled("false") + &set("b", "", "true"))), "alice"));
+    assert!(is_required(&with_options(&(ruled("true") + &set("b", "", "false"))), "alice"));
+    assert!(!is_required(&with_options(&ruled("false")), "alice"));
 }
 
 #[test]
@@ -65,13 +65,13 @@ fn options_are_found_where_they_are_referred_to() {
     let text = "<cib><configuration><crm_config><cluster_property_set id='a'>\
         <nvpair id-ref='x'/></cluster_property_set></crm_config><tags><nvpair id='x' \
         name='enable-acl' value='on'/></tags></configuration></cib>";
-    assert!(needed(&Document::parse(text.as_bytes()).unwrap(), "alice"));
+    assert!(is_required(&Document::parse(text.as_bytes()).unwrap(), "alice"));
 }
 
 fn labels(doc: &Document, user: &str, groups: &[&str]) -> Vec<String> {
     let groups: Vec<String> = groups.iter().map(|&group| group.to_owned()).collect();
     let acl = Acl::of(doc, user, &groups);
-    acl.rules.iter().map(|rule| rule.label.clone()).collect()
+    acl.permissions.iter().map(|rule| rule.label.clone()).collect()
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn targets_groups_and_roles_add_up() {
     assert_eq!(labels(&doc, "alice", &["users", "admins"]), [p1, p2]);
     assert_eq!(labels(&doc, "bob", &["admins"]), [p2]);
     assert_eq!(labels(&doc, "x", &[]), [""; 0]);
-    let complaints = crate::acl::complaints(&doc);
+    let complaints = crate::acl::configuration_errors(&doc);
     assert_eq!(complaints, ["acl_target \"alice\" names role \"nowhere\", which does not exist"]);
 }
 
@@ -116,7 +116,7 @@ fn what_cannot_be_used_is_told() {
          <acl_permission xpath='/cib'/>\
          <acl_permission id='p4' kind='read' reference=\"it's\"/></acl_role>");
     let acl = Acl::of(&doc, "alice", &[]);
-    let complaints = crate::acl::complaints(&doc).join("\n");
+    let complaints = crate::acl::configuration_errors(&doc).join("\n");
     for (number, part) in [
         "acl_permission \"p1\" of acl_role \"r\" is ignored: invalid XPath \"//a[\": ",
         "acl_permission \"p2\" of acl_role \"r\" has no xpath, object-type or reference",
@@ -132,35 +132,42 @@ fn what_cannot_be_used_is_told() {
             "{complaints}"
         );
     }
-    assert!(acl.rules.is_empty());
+    assert!(acl.permissions.is_empty());
     assert!(acl.readable(&doc).is_none());
 }
 
 #[test]
 fn hostile_permissions_permit_nothing() {
     let costly = format!("//*{}{}", "[//*".repeat(12), "]".repeat(12));
-    let doc = alices(&format!("read /cib\nwrite /cib\ndeny {costly}"));
+    let doc = cib_for_alice(&format!("read /cib\nwrite /cib\ndeny {costly}"));
     let acl = super::alice(&doc);
     assert!(acl.readable(&doc).is_none());
     let refused = super::refusal(&doc, |doc| super::set(doc, "b", "type", "x"));
     assert!(refused.contains("too many or too costly"), "{refused}");
-    let many = alices(&"write /cib\n".repeat(16_385));
+    let many = cib_for_alice(&"write /cib\n".repeat(16_385));
     assert!(super::alice(&many).readable(&many).is_none());
-    assert!(super::judged(&many, |doc| super::set(doc, "b", "type", "x")).is_err());
+    assert!(super::check_change(&many, |doc| super::set(doc, "b", "type", "x")).is_err());
 }
 
 #[test]
 fn a_long_deny_is_enforced_and_one_beyond_a_limit_denies_everything() {
     let change = |doc: &mut ha_xml::Document| super::set(doc, "b", "type", "x");
     let union: String = (0..500).map(|n| format!("//primitive[@id='x{n}']|")).collect();
-    assert!(super::judged(&alices(&format!("write /cib\ndeny {union}//nothing")), change).is_ok());
     assert!(
-        super::judged(&alices(&format!("write /cib\ndeny {union}//*[@id='b']")), change).is_err()
+        super::check_change(&cib_for_alice(&format!("write /cib\ndeny {union}//nothing")), change)
+            .is_ok()
+    );
+    assert!(
+        super::check_change(
+            &cib_for_alice(&format!("write /cib\ndeny {union}//*[@id='b']")),
+            change
+        )
+        .is_err()
     );
     let deep = format!("{}//nothing{}", "(".repeat(200), ")".repeat(200));
-    let doc = alices(&format!("write /cib\ndeny {deep}"));
-    assert!(super::judged(&doc, change).is_err());
-    assert!(crate::acl::complaints(&doc)[0].contains("the limit of 128 levels"));
+    let doc = cib_for_alice(&format!("write /cib\ndeny {deep}"));
+    assert!(super::check_change(&doc, change).is_err());
+    assert!(crate::acl::configuration_errors(&doc)[0].contains("the limit of 128 levels"));
 }
 
 #[test]
@@ -168,7 +175,7 @@ fn a_shared_role_is_reported_once_and_only_while_acls_are_enabled() {
     let mut doc = cib("<acl_group id='staff'><role id='r'/></acl_group>\
          <acl_target id='bob'><role id='r'/></acl_target>\
          <acl_role id='r'><acl_permission id='p' kind='deny' xpath='//a['/></acl_role>");
-    assert_eq!(crate::acl::complaints(&doc).len(), 1);
+    assert_eq!(crate::acl::configuration_errors(&doc).len(), 1);
     super::set(&mut doc, "o-acl", "value", "false");
-    assert!(crate::acl::complaints(&doc).is_empty());
+    assert!(crate::acl::configuration_errors(&doc).is_empty());
 }

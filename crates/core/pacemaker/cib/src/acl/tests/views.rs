@@ -1,14 +1,14 @@
-//! What a user sees.
+//! What a user may read.
 
 use ha_xml::patchset::{Check, apply};
 use ha_xml::{Document, Form};
 
-use super::{alice, alices, changed, cib, set, view};
+use super::{alice, changed, cib, cib_for_alice, set, view};
 use crate::acl::{Acl, ReadablePatch, readable_patch};
 
 #[test]
 pub(super) fn the_nearest_permission_counts_and_one_that_denies_most() {
-    let doc = alices("read //primitive\ndeny //nvpair[@name='password']\nread //nvpair");
+    let doc = cib_for_alice("read //primitive\ndeny //nvpair[@name='password']\nread //nvpair");
     let text = view(&doc).unwrap();
     assert_eq!(
         text,
@@ -24,7 +24,8 @@ pub(super) fn the_nearest_permission_counts_and_one_that_denies_most() {
 
 #[test]
 fn what_is_denied_may_have_something_readable_inside() {
-    let doc = alices("read /cib\ndeny //primitive[@id='a']\nwrite //nvpair[@name='target-role']");
+    let doc =
+        cib_for_alice("read /cib\ndeny //primitive[@id='a']\nwrite //nvpair[@name='target-role']");
     let text = view(&doc).unwrap();
     assert!(text.contains(
         "<primitive id=\"a\"><meta_attributes id=\"a-meta\"><nvpair id=\"a-role\" \
@@ -40,19 +41,20 @@ fn without_permissions_nothing_is_readable() {
     {
         assert_eq!(view(&cib(acls)), None, "{acls}");
     }
-    assert_eq!(view(&alices("deny /cib")), None);
-    assert_eq!(view(&alices("read /cib\ndeny /cib")), None);
-    assert_eq!(view(&alices("read //nothing")), None);
-    // Of two sections it would be a matter of taste which one counts.
-    let two = alices("read /cib").to_text(Form::UNFORMATTED).replace("</acls>", "</acls><acls/>");
+    assert_eq!(view(&cib_for_alice("deny /cib")), None);
+    assert_eq!(view(&cib_for_alice("read /cib\ndeny /cib")), None);
+    assert_eq!(view(&cib_for_alice("read //nothing")), None);
+    // With two `acls` sections, neither applies.
+    let two =
+        cib_for_alice("read /cib").to_text(Form::UNFORMATTED).replace("</acls>", "</acls><acls/>");
     assert_eq!(view(&Document::parse(two.as_bytes()).unwrap()), None);
 }
 
 #[test]
 fn expressions_stand_for_the_elements_of_what_they_select() {
     let seen = |permissions: &str| {
-        let view = view(&alices(permissions)).unwrap();
-        // But for the permissions themselves.
+        let view = view(&cib_for_alice(permissions)).unwrap();
+        // Leave out the `acls` section, which differs between the documents.
         view.split("<acls>").next().map(str::to_owned)
     };
     assert_eq!(seen("read /"), seen("read /cib"));
@@ -60,12 +62,12 @@ fn expressions_stand_for_the_elements_of_what_they_select() {
     assert_eq!(seen("read //@uname"), seen("read //node"));
     assert_eq!(seen("read //primitive[2]"), seen("read //*[@id='b']"));
     assert_eq!(seen("read nothing | //node"), seen("read //node"));
-    assert_eq!(view(&alices("read count(//*)")), None);
+    assert_eq!(view(&cib_for_alice("read count(//*)")), None);
 }
 
 #[test]
 fn a_patch_leads_from_view_to_view() {
-    let doc = alices("read //primitive\ndeny //nvpair[@name='password']");
+    let doc = cib_for_alice("read //primitive\ndeny //nvpair[@name='password']");
     let told = |change: &dyn Fn(&mut Document)| {
         let (after, _) = changed(&doc, change);
         let acls = (alice(&doc), Acl::of(&after, "alice", &[]));
@@ -84,7 +86,7 @@ fn a_patch_leads_from_view_to_view() {
     assert_eq!(told(&|doc| set(doc, "1", "uname", "n2")), None);
     let text = told(&|doc| set(doc, "a-role", "value", "Stopped")).unwrap();
     assert!(text.contains("Stopped") && !text.contains("digest"), "{text}");
-    // What is uncovered is new to him.
+    // An element that becomes readable appears as a creation.
     let text = told(&|doc| set(doc, "a-secret", "name", "user")).unwrap();
     assert!(text.contains("operation=\"create\"") && text.contains("swordfish"), "{text}");
     let text = told(&|doc| set(doc, "a-role", "name", "password")).unwrap();
@@ -93,7 +95,7 @@ fn a_patch_leads_from_view_to_view() {
 
 #[test]
 fn who_sees_everything_is_told_everything() {
-    let doc = alices("read /cib");
+    let doc = cib_for_alice("read /cib");
     let (after, _) = changed(&doc, |doc| set(doc, "a-role", "value", "Stopped"));
     let acl = alice(&doc);
     let told = readable_patch((&doc, Some(&acl)), (&after, Some(&acl)));
