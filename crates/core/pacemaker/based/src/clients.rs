@@ -1,16 +1,18 @@
 //! Clients: their requests, the answers to them, and notices.
 
+pub(crate) mod session;
+
 use cib::{CallOptions, Operation};
 use messaging::ipc::{Flags, IpcError, Text, acknowledgement};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 use sansio::{Now, mutant};
 
+use crate::clients::session::{Asker, Notice, Session, Waiting, is_daemon};
 use crate::daemon::READ_ONLY;
-use crate::perform::{Done, reply};
+use crate::daemon::execute::{Done, reply};
 use crate::request::{Request, set_user};
 use crate::route::{Local, local};
-use crate::session::{Asker, Notice, Session, Waiting, is_daemon};
 use crate::{Based, rc};
 
 /// Names longer than this are nobody's.

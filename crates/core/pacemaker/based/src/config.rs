@@ -5,7 +5,7 @@ use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 use schema::Version;
 
-use crate::disk::Files;
+use crate::persistence::Files;
 
 /// What a daemon is made from.
 #[derive(Clone, Debug)]

@@ -1,5 +1,9 @@
 //! The core: what comes in finds its way, what goes out is queued.
 
+pub(crate) mod execute;
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,12 +17,12 @@ use sansio::edge::{self, Conn, Input, Output};
 use sansio::{Core, Mono, Now, Outbox, TimerId, TimerTable};
 use schema::Version;
 
+use crate::clients::session::Session;
 use crate::config::Config;
-use crate::disk::{Disk, of_disk};
-use crate::leave::Leaving;
-use crate::ping::Ping;
+use crate::persistence::{Disk, of_disk};
 use crate::remote::Remote;
-use crate::session::Session;
+use crate::shutdown::Leaving;
+use crate::sync::digest::Ping;
 use crate::{level, rc};
 
 /// The services of the daemon; `cib_ro` may only read.

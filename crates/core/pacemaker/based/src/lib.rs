@@ -22,36 +22,32 @@
 //! Sources: `daemons/based` and `lib/cib` of Pacemaker 2.1.5 and 2.1.9, and
 //! recordings of 2.1.5's daemons.
 
-mod access;
 mod audit;
 mod clients;
 mod config;
 mod daemon;
-mod disk;
 mod inspect;
-mod leave;
 pub mod level;
 pub mod login_check;
+mod notify;
 mod peers;
-mod perform;
-mod ping;
+mod persistence;
 mod record;
 mod remote;
+mod reply;
 mod request;
 pub mod route;
-mod session;
+mod shutdown;
 mod stamp;
-#[cfg(test)]
-mod tests;
-mod unserved;
-mod words;
+mod sync;
+mod warnings;
 
 pub use config::Config;
 pub use daemon::{Based, SERVICES};
-pub use disk::Files;
+pub use persistence::Files;
 pub use remote::PORT_ATTRIBUTES;
 pub use request::Request;
-pub use unserved::DAEMON_BACKLOG;
+pub use warnings::DAEMON_BACKLOG;
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[

@@ -8,11 +8,11 @@ use sansio::edge::{Conn, Level};
 use sansio::{Now, mutant};
 
 use crate::daemon::Timer;
-use crate::perform::{Done, reply};
-use crate::ping::Pong;
+use crate::daemon::execute::{Done, reply};
+use crate::reply::wrapped;
 use crate::request::Request;
 use crate::route::{Peer, peer};
-use crate::words::wrapped;
+use crate::sync::digest::Pong;
 use crate::{Based, rc};
 use ha_xml::Element;
 

@@ -22,8 +22,8 @@ use self::logins::{Logins, Pending};
 pub(crate) use self::message::Message;
 pub use self::ports::PORT_ATTRIBUTES;
 use self::ports::Ports;
+use crate::clients::session::{Session, Waiting, is_daemon};
 use crate::request::Request;
-use crate::session::{Session, Waiting, is_daemon};
 use crate::{Based, login_check, rc};
 use ha_xml::Element;
 

@@ -1,5 +1,7 @@
 //! The CIB, and the steps that every request passes through.
 
+mod transaction;
+
 use std::cell::Cell;
 
 use ha_xml::patchset::{self, AttrOrder, Version};
@@ -10,7 +12,7 @@ use sansio::mutant;
 
 use crate::access;
 use crate::call::{Call, CallOptions, Operation};
-use crate::counting;
+use crate::changes;
 use crate::editor::{self, Editor};
 use crate::operations;
 use crate::outcome::{ChangedSections, Outcome, Refusal, errno};
@@ -194,13 +196,13 @@ impl Cib {
         // returned further down, with the patchset.
         let version_error = self.check_version().err();
         if call.level.edits_leniently() {
-            let expanded = counting::expand_new_values(&mut self.document)?;
+            let expanded = changes::expand_new_values(&mut self.document)?;
             dirty |= expanded.any;
             raises_epoch |= expanded.configuration;
         }
         let log = self.document.changes().expect("an open change");
         if applied.compares_documents {
-            let effect = counting::net_effect(log, &self.document);
+            let effect = changes::net_effect(log, &self.document);
             (dirty, raises_epoch) = (effect.any, effect.configuration);
         }
         let refresh = sections_to_refresh(call.operation, log, &self.document);
@@ -208,7 +210,7 @@ impl Cib {
             PendingChange { answer: applied.answer, refresh, ..PendingChange::default() };
         if dirty {
             if call.increments_version {
-                counting::increment_version(&mut self.document, raises_epoch)?;
+                changes::increment_version(&mut self.document, raises_epoch)?;
             }
             change.patch = self.patch(call, applied.is_whole_document);
         }
@@ -221,9 +223,9 @@ impl Cib {
         let log = self.document.changes().expect("an open change");
         change.configuration_changed = raises_epoch
             || call.operation.writes_through()
-            || counting::belongs_on_disk(log, &self.document);
+            || changes::belongs_on_disk(log, &self.document);
         if dirty && raises_epoch && !call.has(CallOptions::NO_MTIME) {
-            counting::update_stamps(&mut self.document, call)?;
+            changes::update_stamps(&mut self.document, call)?;
         }
         match self.validate_change(call) {
             Ok(validity_update) => Ok(PendingChange { validity_update, ..change }),
@@ -289,7 +291,7 @@ impl Cib {
     fn validate_change(&mut self, call: &Call<'_>) -> Result<ValidityUpdate, Refusal> {
         let is_status = call.section.is_some_and(|name| name.eq_ignore_ascii_case("status"));
         let log = self.document.changes().expect("an open change");
-        if is_status && counting::is_status_only(log, &self.document) {
+        if is_status && changes::is_status_only(log, &self.document) {
             return Ok(ValidityUpdate::Unchanged);
         }
         let validity_update = self.validity.check(&mut self.document, call.newest_schema);
@@ -325,7 +327,7 @@ pub(crate) struct PendingChange {
 fn sections_to_refresh(operation: Operation, log: &Changes, after: &Document) -> ChangedSections {
     match operation {
         Operation::Erase => ChangedSections::all(),
-        Operation::Replace => counting::changed_sections(log, after),
+        Operation::Replace => changes::changed_sections(log, after),
         _ => ChangedSections::empty(),
     }
 }

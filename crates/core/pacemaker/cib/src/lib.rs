@@ -37,7 +37,7 @@
 mod access;
 pub mod acl;
 mod call;
-mod counting;
+mod changes;
 mod document;
 mod editor;
 mod operations;
@@ -46,7 +46,6 @@ mod schemas;
 mod score;
 mod section;
 mod skeleton;
-mod transaction;
 mod validity;
 mod version;
 

@@ -2,8 +2,8 @@
 
 use ha_xml::{Document, NodeId, NodeRef};
 
-use crate::acl::marks::{Evaluator, MatchState, TooCostly, WriteAccess};
-use crate::acl::rules::Acl;
+use crate::acl::evaluator::{Evaluator, MatchState, TooCostly, WriteAccess};
+use crate::acl::permissions::Acl;
 use crate::acl::view::is_readable;
 
 /// A user's access to one element.

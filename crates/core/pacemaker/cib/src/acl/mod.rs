@@ -16,13 +16,13 @@
 //! is limited, and a user whose permissions exceed the limit is denied all access.
 
 mod access;
+mod check;
 mod compare;
 mod config;
 mod denied;
-mod judge;
-mod marks;
+mod evaluator;
 mod patch;
-mod rules;
+mod permissions;
 mod view;
 
 pub use access::Access;
@@ -31,7 +31,7 @@ pub use config::is_required as needed;
 pub use config::{is_privileged, is_required};
 pub use denied::{Act, Denied};
 pub use patch::{ReadablePatch, readable_patch};
-pub use rules::{Acl, configuration_errors};
+pub use permissions::{Acl, configuration_errors};
 
 #[cfg(test)]
 mod tests;

@@ -3,7 +3,7 @@
 use ha_xml::Document;
 use ha_xml::patchset::{AttrOrder, diff};
 
-use crate::acl::rules::Acl;
+use crate::acl::permissions::Acl;
 
 /// The part of a change that a user may be notified of.
 #[derive(Debug)]

@@ -3,8 +3,8 @@
 use ha_xml::{Document, NodeId, NodeRef};
 use sansio::mutant;
 
-use crate::acl::marks::{DirectPermissions, Evaluator, MatchState, TooCostly};
-use crate::acl::rules::Acl;
+use crate::acl::evaluator::{DirectPermissions, Evaluator, MatchState, TooCostly};
+use crate::acl::permissions::Acl;
 
 /// How much of a node appears in the view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

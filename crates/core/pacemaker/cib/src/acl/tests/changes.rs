@@ -266,7 +266,7 @@ fn judging_costs_what_was_touched() {
     }
     let (after, changes) = changed(&large, |doc| set(doc, "a-role", "value", "Stopped"));
     let acl = alice(&large);
-    let marks = crate::acl::marks::Evaluator::new(&acl, &after).unwrap();
+    let marks = crate::acl::evaluator::Evaluator::new(&acl, &after).unwrap();
     let node = changes.with_attrs_changed(&after).next().unwrap();
     marks.write_access(after.node(node.id())).unwrap();
     // Each permission costs a few steps at each ancestor, including its predicate.

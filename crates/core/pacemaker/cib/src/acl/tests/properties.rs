@@ -7,7 +7,7 @@ use ha_xml::{Document, NodeId, NodeRef};
 use sansio::Rng;
 
 use super::{by_id, changed, cib_for_alice};
-use crate::acl::rules::PermissionKind;
+use crate::acl::permissions::PermissionKind;
 use crate::acl::{Acl, ReadablePatch, readable_patch};
 
 const NAMES: [&str; 4] = ["a", "b", "c", "nvpair"];

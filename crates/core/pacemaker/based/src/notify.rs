@@ -8,9 +8,9 @@ use ha_xml::Document;
 use sansio::edge::{Conn, Level, Output};
 use sansio::mutant;
 
+use crate::clients::session::Notice;
 use crate::daemon::Based;
 use crate::request::Request;
-use crate::session::Notice;
 
 /// A user who is told of a change.
 pub(crate) struct Listener<'a> {

@@ -11,11 +11,11 @@ use sansio::edge::Level;
 use sansio::{Now, mutant};
 use schema::Version;
 
+use crate::clients::session::Notice;
 use crate::daemon::{QUIET, Timer};
+use crate::reply::wrapped;
 use crate::request::Request;
-use crate::session::Notice;
 use crate::stamp::stamp;
-use crate::words::wrapped;
 use crate::{Based, rc};
 use ha_xml::Element;
 

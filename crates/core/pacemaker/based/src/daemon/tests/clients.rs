@@ -342,7 +342,7 @@ fn an_answer_goes_to_who_waits_for_it() {
         kit.got(conn)
     };
     // It has asked for something that another node answers.
-    let waiting = crate::session::Waiting { frame: 9, call: Some("5".into()) };
+    let waiting = crate::clients::session::Waiting { frame: 9, call: Some("5".into()) };
     kit.based.sessions.get_mut(&conn).expect("there").waiting = Some(waiting);
     assert!(answer(&mut kit, "4").is_empty(), "nobody waits for it");
     assert!(matches!(&answer(&mut kit, "5")[..], [Got::Response(9, _)]));

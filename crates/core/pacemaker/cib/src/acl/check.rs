@@ -7,8 +7,8 @@ use sansio::mutant;
 
 use crate::acl::compare::{NetChanges, first_changed_attr, match_children};
 use crate::acl::denied::{Act, Denied};
-use crate::acl::marks::{DirectPermissions, Evaluator, TooCostly, WriteAccess};
-use crate::acl::rules::Acl;
+use crate::acl::evaluator::{DirectPermissions, Evaluator, TooCostly, WriteAccess};
+use crate::acl::permissions::Acl;
 
 impl Acl {
     /// Checks whether the user may make a change. `self` must come from the document before the

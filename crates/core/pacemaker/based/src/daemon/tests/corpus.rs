@@ -13,7 +13,7 @@ use super::kit::{Got, Kit, MEMBER, ROOT};
 
 macro_rules! corpus {
     ($($name:literal),*) => {
-        [$(($name, include_bytes!(concat!("../../../../../../tests/fuzz/corpus/cib_manager/", $name))
+        [$(($name, include_bytes!(concat!("../../../../../../../tests/fuzz/corpus/cib_manager/", $name))
             as &[u8])),*]
     };
 }

@@ -16,8 +16,8 @@ use sansio::{Core, Mono, Now, mutant};
 use schema::Version;
 
 use crate::config::Config;
+use crate::daemon::execute::{Done, is_about_status};
 use crate::daemon::exit;
-use crate::perform::{Done, is_about_status};
 use crate::request::Request;
 use crate::stamp::stamp;
 use crate::{Based, level};

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use ha_xml::xpath::{Evaluation, Found, Pattern, Reached, STEPS, Value, XPathError};
 use ha_xml::{Document, NodeId, NodeRef};
 
-use crate::acl::rules::{Acl, PermissionKind, Selector};
+use crate::acl::permissions::{Acl, PermissionKind, Selector};
 
 /// The limit on cached pattern states, which take about eight bytes each.
 const MAX_CACHED_STATES: usize = 1 << 22;

@@ -8,7 +8,7 @@ use sansio::Now;
 use sansio::edge::{Conn, Level};
 
 use crate::daemon::Timer;
-use crate::perform::Done;
+use crate::daemon::execute::Done;
 use crate::request::Request;
 use crate::{Based, rc};
 use ha_xml::Element;

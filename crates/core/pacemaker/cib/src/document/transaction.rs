@@ -11,7 +11,7 @@ use pcmk_types::codes::ReturnCode;
 
 use crate::access;
 use crate::call::{Call, CallOptions};
-use crate::counting;
+use crate::changes;
 use crate::document::Cib;
 use crate::outcome::{Outcome, Refusal, errno};
 use crate::validity::ValidityUpdate;
@@ -121,7 +121,7 @@ impl Cib {
         let mut unstamped = self.document.clone();
         let before = self.document.changes().expect("an open change").before().root();
         let root = unstamped.root().id();
-        for name in FIELDS.into_iter().chain(counting::STAMPS) {
+        for name in FIELDS.into_iter().chain(changes::STAMPS) {
             match before.attr(name) {
                 Some(value) => {
                     unstamped.set_attr(root, name, value)?;
@@ -140,19 +140,19 @@ impl Cib {
         self.authorize_all(call)?;
         self.check_limits(call)?;
         let log = self.document.changes().expect("an open change");
-        let effect = counting::net_effect(log, &self.document);
+        let effect = changes::net_effect(log, &self.document);
         let mut outcome = Outcome::success();
         if effect.any {
             if call.increments_version {
-                counting::increment_version(&mut self.document, effect.configuration)?;
+                changes::increment_version(&mut self.document, effect.configuration)?;
             }
             outcome.patch = self.patch(call, false);
         }
         let log = self.document.changes().expect("an open change");
         outcome.configuration_changed =
-            effect.configuration || counting::belongs_on_disk(log, &self.document);
+            effect.configuration || changes::belongs_on_disk(log, &self.document);
         if effect.configuration && !call.has(CallOptions::NO_MTIME) {
-            counting::update_stamps(&mut self.document, call)?;
+            changes::update_stamps(&mut self.document, call)?;
         }
         Ok(outcome)
     }

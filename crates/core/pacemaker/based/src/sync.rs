@@ -1,0 +1,3 @@
+//! Keeps the nodes' CIBs equal.
+
+pub(crate) mod digest;
