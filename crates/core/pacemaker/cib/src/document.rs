@@ -24,9 +24,9 @@ use crate::version;
 /// memory with the original until one of them changes.
 #[derive(Debug, Clone)]
 pub struct Cib {
-    pub(crate) document: Document,
+    document: Document,
     /// Empty until the document is first validated.
-    pub(crate) validity: Validity,
+    validity: Validity,
 }
 
 impl Cib {
@@ -180,7 +180,7 @@ impl Cib {
 
     /// Executes one operation inside the document's open change, then authorizes it, increments the
     /// version and validates the result. The caller commits or rolls back.
-    pub(crate) fn execute(&mut self, call: &Call<'_>) -> Result<PendingChange, Refusal> {
+    fn execute(&mut self, call: &Call<'_>) -> Result<PendingChange, Refusal> {
         let view = access::search_view(&self.document, call)?;
         let restricted = access::is_restricted(&self.document, call);
         let mut editor = Editor::new(&mut self.document, call.level, view);
@@ -234,7 +234,7 @@ impl Cib {
     }
 
     /// [CIB-5] Refuses a feature set above the limit, and a version that has decreased.
-    pub(crate) fn check_limits(&self, call: &Call<'_>) -> Result<(), Refusal> {
+    fn check_limits(&self, call: &Call<'_>) -> Result<(), Refusal> {
         self.check_level(call)?;
         self.check_version()
     }
@@ -270,7 +270,7 @@ impl Cib {
 
     /// The patchset of the open change. If the request supplied a whole document, Pacemaker
     /// compares the old and new documents, so a different order of attributes counts as a change.
-    pub(crate) fn patch(&self, call: &Call<'_>, is_whole_document: bool) -> Option<Document> {
+    fn patch(&self, call: &Call<'_>, is_whole_document: bool) -> Option<Document> {
         let log = self.document.changes()?;
         let mut patch = match is_whole_document {
             true => patchset::diff(log.before(), &self.document, AttrOrder::Significant)?,
@@ -314,12 +314,12 @@ impl Cib {
 
 /// The result of an operation that has not been committed yet.
 #[derive(Debug, Default)]
-pub(crate) struct PendingChange {
-    pub(crate) answer: Option<Document>,
-    pub(crate) patch: Option<Document>,
-    pub(crate) configuration_changed: bool,
-    pub(crate) refresh: ChangedSections,
-    pub(crate) validity_update: ValidityUpdate,
+struct PendingChange {
+    answer: Option<Document>,
+    patch: Option<Document>,
+    configuration_changed: bool,
+    refresh: ChangedSections,
+    validity_update: ValidityUpdate,
 }
 
 /// The sections for the `cib_refresh_notify` that Pacemaker 2.1.5's daemons expect after a

@@ -12,7 +12,7 @@ use pcmk_types::codes::ReturnCode;
 use crate::access;
 use crate::call::{Call, CallOptions};
 use crate::changes;
-use crate::document::Cib;
+use super::Cib;
 use crate::outcome::{Outcome, Refusal, errno};
 use crate::validity::ValidityUpdate;
 use crate::version::FIELDS;
@@ -22,7 +22,7 @@ const MAX_REQUESTS: usize = 10_000;
 impl Cib {
     /// Executes a `<cib_transaction>`, which has a `<cib_command>` for each request. The ACLs of
     /// the outer request's user apply to all of them.
-    pub(crate) fn commit_transaction(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn commit_transaction(&mut self, call: &Call<'_>) -> Outcome {
         let mut undo = Vec::new();
         // The expressions of a transaction share twice the budget of a single one.
         let steps = 2 * crate::operations::budget(&self.document, call);
