@@ -7,7 +7,8 @@ use pcmk_types::secret::is_secret;
 /// The most lines that are logged for one change.
 pub(crate) const MAX_LINES: usize = 10_000;
 
-/// The log lines for a patchset of format 2, without its changes to the status section.
+/// The log lines for a format 2 patchset, without its changes to the status section. `is_private`
+/// names further parameters to mask.
 pub(crate) fn diff_lines(patch: NodeRef<'_>, is_private: fn(&str) -> bool) -> Vec<String> {
     let is_masked =
         |name: Option<&str>, value: &str| is_secret(name, value) || name.is_some_and(is_private);

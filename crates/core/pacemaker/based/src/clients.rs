@@ -1,360 +1,368 @@
-//! Clients: their requests, the answers to them, and notices.
+//! The connected clients: their identities and privileges, and the messages that they are sent.
+//!
+//! `ipc` receives the requests of local clients, and `remote` those of clients that have logged in
+//! over TCP.
 
-pub(crate) mod session;
+mod ipc;
+mod remote;
+mod session;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use cib::{CallOptions, Operation};
-use messaging::ipc::{Flags, IpcError, Text, acknowledgement};
-use pcmk_types::codes::ExitCode;
-use sansio::edge::{Conn, Credentials, Frame, Level, Output};
+use messaging::ipc::{Client, Flags, IpcError, Users};
+use pcmk_types::codes::{ExitCode, LegacyCode};
+use sansio::edge::{Conn, Credentials, Level};
 use sansio::{Now, mutant};
 
-use crate::clients::session::{Asker, Notice, Session, Waiting, is_daemon};
-use crate::daemon::READ_ONLY;
-use crate::daemon::execute::{Done, reply};
-use crate::request::{Request, set_user};
-use crate::route::{Local, local};
-use crate::{Based, rc};
+#[cfg(test)]
+pub(crate) use self::remote::MAX_REMOTE_SESSIONS;
+use self::remote::RemoteSessions;
+pub(crate) use self::session::{DIFF_NOTIFY, Notifications, REFRESH_NOTIFY};
+use self::session::{Session, is_daemon_name};
+use crate::config::Config;
+use crate::outbox::{Outbox, Output};
+use crate::rc;
+use crate::reply::Reply;
+use crate::request::Request;
 
-/// Names longer than this are nobody's.
-const NAME_MAX: usize = 256;
+/// The daemon's IPC services. Clients of `cib_ro` cannot change anything.
+pub const SERVICES: [&str; 3] = [READ_ONLY_SERVICE, "cib_rw", "cib_shm"];
+const READ_ONLY_SERVICE: &str = "cib_ro";
 
-impl Based {
-    pub(crate) fn accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
-        if self.leaving.is_some() {
-            let why = "the CIB manager is shutting down".to_string();
-            return self.out.push(Output::Close { conn, why });
-        }
-        self.clients.accepted(conn, service, peer, &*self.users);
-        self.sessions.insert(conn, Session::default());
-        if self.congested {
-            self.out.push(Output::FlowControl { conn, level: HELD });
+/// The libqb flow control level that also blocks clients that have raised their limit.
+const FLOW_CONTROL_BLOCK: u8 = 2;
+const FLOW_CONTROL_OFF: u8 = 0;
+
+/// A longer client name is ignored.
+const MAX_NAME_BYTES: usize = 256;
+
+/// All clients. Each has an entry in `registry` and in `sessions`, and a remote one also in `remote`.
+pub(crate) struct Clients {
+    /// The clients' identities, and the encoding of IPC frames.
+    registry: messaging::ipc::Clients,
+    sessions: BTreeMap<Conn, Session>,
+    remote: RemoteSessions,
+    users: Arc<dyn Users>,
+    /// Whether the cluster's send queue is too long to accept more changes.
+    is_congested: bool,
+}
+
+/// A client's request with a valid operation.
+#[derive(Clone)]
+pub(crate) struct ClientRequest {
+    pub(crate) conn: Conn,
+    pub(crate) request: Request,
+    pub(crate) operation: Operation,
+}
+
+/// The reason for disconnecting a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Eviction {
+    #[error("it is not reading its messages")]
+    NotReading,
+    #[error("it has missed a notification")]
+    MissedNotification,
+    #[error("there are too many remote connections, and it was idle the longest")]
+    LongestIdle,
+    #[error("it sent a message that is not a CIB request")]
+    NotARequest,
+    #[error("its request exceeds the limits of an XML document")]
+    RequestTooLarge,
+    #[error("its request uses XML namespace prefixes")]
+    NamespacePrefix,
+}
+
+impl Clients {
+    pub(crate) fn new(config: &Config, users: Arc<dyn Users>) -> Self {
+        Self {
+            registry: messaging::ipc::Clients::new(config.codec, config.cluster_uid, config.seed),
+            sessions: BTreeMap::new(),
+            remote: RemoteSessions::default(),
+            users,
+            is_congested: false,
         }
     }
 
-    pub(crate) fn closed(&mut self, now: Now, conn: Conn, why: &str) {
-        // A client may send an asynchronous request and exit. A synchronous one was interrupted.
-        if self.sessions.get(&conn).is_some_and(|session| session.waiting.is_none()) {
-            self.release_parked(now, conn);
-        }
-        self.sessions.remove(&conn);
-        self.remote.remove(conn);
-        self.disk.forget(conn);
-        if let Some(client) = self.clients.closed(conn) {
-            let text = format!("Client {} disconnected: {why}", client.label());
-            self.log(Level::Debug, text);
-        }
-    }
-
-    /// [BASED-5] A client that does not take what is sent to it is given up;
-    /// daemons of the cluster have what the driver grants beyond.
-    pub(crate) fn blocked(&mut self, conn: Conn) {
-        let Some(session) = self.sessions.get(&conn) else { return };
-        if session.daemon || mutant::active("BASED-5/remove") {
-            return;
-        }
-        self.evict(conn, "it is not reading its messages");
-    }
-
-    pub(crate) fn evict(&mut self, conn: Conn, why: &str) {
-        let label = self.clients.get(conn).map_or("?", |client| client.label()).to_string();
-        self.log(Level::Warning, format!("Evicting client {label}: {why}"));
-        self.drop_client(conn, why.into());
-    }
-
-    pub(crate) fn drop_client(&mut self, conn: Conn, why: String) {
-        self.sessions.remove(&conn);
-        self.remote.remove(conn);
-        self.disk.forget(conn);
-        self.clients.closed(conn);
-        self.out.push(Output::Close { conn, why });
-    }
-
-    /// The cluster takes no more at the moment: neither do we, of those who can
-    /// change something.
-    pub(crate) fn congested(&mut self, many: bool) {
-        self.congested = many;
-        let level = if many { HELD } else { 0 };
-        let writers = self.clients.iter().filter(|client| client.service != READ_ONLY);
-        let writers = writers.filter(|client| !self.remote.has_session(client.conn));
-        let conns: Vec<Conn> = writers.map(|client| client.conn).collect();
-        for conn in conns {
-            self.out.push(Output::FlowControl { conn, level });
-        }
-    }
-
-    pub(crate) fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
-        if !self.sessions.contains_key(&conn) {
-            return;
-        }
-        let text = match self.clients.request(conn, frame) {
-            Ok(text) => text,
-            Err(why) => return self.unreadable(conn, &why),
-        };
-        match Request::parse(&text.text) {
-            Ok(request) => self.request(now, conn, &text, request),
-            Err(why) => {
-                self.log(
-                    Level::Warning,
-                    format!("Dropping client message with invalid XML: {why}"),
-                );
-                self.acknowledge(conn, &text, "nack", ExitCode::PROTOCOL);
-            }
-        }
-    }
-
-    fn unreadable(&mut self, conn: Conn, why: &IpcError) {
-        let label = self.clients.get(conn).map_or("?", |client| client.label()).to_string();
-        self.log(Level::Warning, format!("Dropping invalid message from client {label}: {why}"));
-    }
-
-    fn request(&mut self, now: Now, conn: Conn, text: &Text, mut request: Request) {
-        let options = request.options();
-        self.introduce(conn, text, &request, options);
-        let Some(client) = self.clients.get(conn) else { return };
-        let (id, user, privileged) = (client.id.clone(), client.user.clone(), client.privileged);
-        let name = client.name.clone().unwrap_or_default();
-        request.drop_words_of_peers();
-        request.set("cib_clientid", &id);
-        request.set("cib_clientname", &name);
-        set_user(&mut request, &user, privileged);
-        // A request at the XML limits has no room for the user, and would then be free of ACLs.
-        if request.attr("cib_user").is_none() {
-            return self.refuse(conn, &request, rc::EMSGSIZE);
-        }
-        let is_restricted = !privileged || request.attr("cib_user") != Some(&user);
-        if is_restricted && !request.bind_parts() {
-            return self.refuse(conn, &request, rc::EPROTO);
-        }
-        // Parts of a transaction come in it, never alone.
-        if options.has(CallOptions::TRANSACTION) {
-            return;
-        }
-        match request.name() {
-            "register" => self.register(conn, text, &id),
-            "cib_notify" => self.set_notice(conn, text, &request),
-            _ => self.ask(now, conn, request),
-        }
-    }
-
-    /// What every request may say of its client.
-    fn introduce(&mut self, conn: Conn, text: &Text, request: &Request, options: CallOptions) {
-        let Some(session) = self.sessions.get_mut(&conn) else { return };
-        if options.has(CallOptions::SYNC_CALL) {
-            let call = request.attr("cib_callid").map(str::to_owned);
-            session.waiting = Some(Waiting { frame: text.id, call });
-        }
-        if session.named {
-            return;
-        }
-        session.named = true;
-        let Some(client) = self.clients.get(conn) else { return };
-        let name = request.attr("cib_clientname").filter(|name| name.len() <= NAME_MAX);
-        let trusted = client.privileged || mutant::active("BASED-5/weaken");
-        session.daemon = trusted && name.is_some_and(is_daemon);
-        let name = name.map_or_else(|| client.peer.pid.to_string(), str::to_string);
-        self.clients.set_name(conn, &name);
-    }
-
-    fn register(&mut self, conn: Conn, text: &Text, id: &str) {
-        if let Some(session) = self.sessions.get_mut(&conn) {
-            session.waiting = None;
-        }
-        if text.flags.has(Flags::CLIENT_RESPONSE) {
-            let answer = ha_xml::Element::new("cib_common_callback_worker")
-                .with("cib_op", "register")
-                .with("cib_clientid", id);
-            self.respond(conn, text.id, text.flags, answer.to_message().as_bytes());
-        }
-    }
-
-    fn set_notice(&mut self, conn: Conn, text: &Text, request: &Request) {
-        let status = self.subscribe(conn, request);
-        self.acknowledge(conn, text, "ack", status);
-    }
-
-    pub(crate) fn subscribe(&mut self, conn: Conn, request: &Request) -> ExitCode {
-        let notice = request.attr("cib_notify_type").and_then(Notice::named);
-        let on = request.attr("cib_notify_activate").and_then(|text| text.trim().parse().ok());
-        let on = on.is_some_and(|number: i64| number != 0);
-        match (notice, self.sessions.get_mut(&conn)) {
-            (Some(notice), Some(session)) => {
-                session.set(notice, on);
-                if notice == Notice::Diff {
-                    let omits_history = request.attr("systole_omit") == Some("history");
-                    session.set(Notice::HistoryDiff, on && !omits_history);
-                }
-                ExitCode::OK
-            }
-            _ => ExitCode::INVALID_PARAM,
-        }
-    }
-
-    fn acknowledge(&mut self, conn: Conn, text: &Text, tag: &str, status: ExitCode) {
-        if let Some(answer) = acknowledgement(text.flags, tag, "based", None, status) {
-            self.respond(conn, text.id, text.flags, answer.as_bytes());
-        }
-    }
-
-    fn respond(&mut self, conn: Conn, id: i32, flags: Flags, text: &[u8]) {
-        match self.clients.response(conn, id, flags, text) {
-            Ok(frame) => self.out.push(Output::Frame { conn, frame }),
-            Err(why) => self.unsendable(conn, &why),
-        }
-    }
-
-    fn unsendable(&mut self, conn: Conn, why: &IpcError) {
-        let label = self.clients.get(conn).map_or("?", |client| client.label()).to_string();
-        self.log(Level::Warning, format!("Could not reply to client {label}: {why}"));
-    }
-
-    /// A request for the CIB.
-    pub(crate) fn ask(&mut self, now: Now, conn: Conn, mut request: Request) {
-        self.release_parked(now, conn);
-        let Some(operation) = request.operation() else {
-            self.log(Level::Error, format!("Operation '{}' is not valid", request.name()));
-            return self.refuse(conn, &request, rc::EINVAL);
-        };
-        request.set("src", &self.own.clone());
-        if let Err(code) = self.may(conn, operation).and_then(|()| self.admit(&request, operation))
-        {
-            return self.refuse(conn, &request, code);
-        }
-        if let Some(code) = self.refused_for_the_disk(now, conn, &request, operation) {
-            return self.refuse(conn, &request, code);
-        }
-        if !self.park_for_check(now, conn, &request, operation) {
-            self.dispatch(now, conn, &request, operation);
-        }
-    }
-
-    /// Executes an admitted request, or sends it to the nodes that execute it.
-    pub(crate) fn dispatch(
+    /// Adds a local client.
+    pub(crate) fn accept(
         &mut self,
-        now: Now,
         conn: Conn,
-        request: &Request,
-        operation: Operation,
+        service: &str,
+        peer: Credentials,
+        out: &mut Outbox,
     ) {
-        match local(operation, request.host(), &self.own, self.cluster.is_none()) {
-            Local::Forward => self.forward(now, conn, request),
-            Local::Here => {
-                let done = self.perform(now, request, operation);
-                self.answer_when_safe(now, conn, request, done);
-            }
+        self.registry.accepted(conn, service, peer, &*self.users);
+        self.sessions.insert(conn, Session::default());
+        if self.is_congested {
+            out.push(Output::FlowControl { conn, level: FLOW_CONTROL_BLOCK });
         }
     }
 
-    /// [CIB-14] Refuses a request that other nodes would misread, before they get it.
-    fn admit(&mut self, request: &Request, operation: Operation) -> Result<(), i32> {
-        let by_xpath = operation.modifies() && request.options().has(CallOptions::XPATH);
-        if !by_xpath && operation != Operation::CommitTransaction {
+    /// Removes a client that has disconnected.
+    pub(crate) fn on_closed(&mut self, conn: Conn, reason: &str, out: &mut Outbox) {
+        if let Some(client) = self.remove(conn) {
+            out.log(Level::Debug, format!("Client {} disconnected: {reason}", client.label()));
+        }
+    }
+
+    /// [BASED-5] Handles a client whose backlog has exceeded the limit. A local client must be
+    /// evicted unless it is a cluster daemon, for which the driver allows a larger backlog.
+    pub(crate) fn on_blocked(&mut self, now: Now, conn: Conn) -> Result<(), Eviction> {
+        if self.remote.contains(conn) {
+            self.remote.on_blocked(now, conn);
             return Ok(());
         }
-        let groups = self.groups(request.attr("cib_user"));
-        let call =
-            cib::Call { groups: &groups, ..self.call(request, operation, request.data(), "") };
-        self.cib.admit(&call).map_err(|refusal| {
-            let reason = refusal.reason.as_deref().unwrap_or_default();
-            self.log(Level::Notice, format!("{} request was refused: {reason}", operation.name()));
-            refusal.code.0
-        })
+        match self.sessions.get(&conn) {
+            Some(session) if !session.is_daemon() && !mutant::active("BASED-5/remove") => {
+                Err(Eviction::NotReading)
+            }
+            _ => Ok(()),
+        }
     }
 
-    /// [BASED-1] Who connected to read changes nothing, and only root and the
-    /// cluster's user say who is the primary.
-    fn may(&self, conn: Conn, operation: Operation) -> Result<(), i32> {
-        let Some(client) = self.clients.get(conn) else { return Err(rc::EACCES) };
-        let reads = client.service == READ_ONLY && !mutant::active("BASED-1/remove");
-        let decides = matches!(
+    /// Takes a local client's name from its first request. Without a name, its PID is used.
+    fn identify(&mut self, conn: Conn, request: &Request) {
+        let Some(session) = self.sessions.get_mut(&conn) else { return };
+        let Some(client) = self.registry.get(conn).filter(|client| client.name.is_none()) else {
+            return;
+        };
+        let name = request.attr("cib_clientname").filter(|name| name.len() <= MAX_NAME_BYTES);
+        // [BASED-5] Any client can claim a daemon's name, so the user must be privileged too.
+        let is_trusted = client.privileged || mutant::active("BASED-5/weaken");
+        if is_trusted && name.is_some_and(is_daemon_name) {
+            session.mark_as_daemon();
+        }
+        let name = name.map_or_else(|| client.peer.pid.to_string(), str::to_string);
+        self.registry.set_name(conn, &name);
+    }
+
+    pub(crate) fn evict(&mut self, conn: Conn, reason: Eviction, out: &mut Outbox) {
+        out.log(Level::Warning, format!("Evicting client {}: {reason}", self.label(conn)));
+        self.close(conn, reason.to_string(), out);
+    }
+
+    pub(crate) fn close(&mut self, conn: Conn, reason: String, out: &mut Outbox) {
+        self.remove(conn);
+        out.push(Output::Close { conn, why: reason });
+    }
+
+    fn remove(&mut self, conn: Conn) -> Option<Client> {
+        let session = self.sessions.remove(&conn);
+        self.remote.remove(conn);
+        let client = self.registry.closed(conn);
+        debug_assert_eq!(session.is_some(), client.is_some());
+        client
+    }
+
+    /// Pauses or resumes the local clients that can make changes, as the cluster's send queue fills
+    /// and drains.
+    pub(crate) fn set_congested(&mut self, is_congested: bool, out: &mut Outbox) {
+        self.is_congested = is_congested;
+        let level = if is_congested { FLOW_CONTROL_BLOCK } else { FLOW_CONTROL_OFF };
+        for client in self.registry.iter() {
+            if client.service != READ_ONLY_SERVICE && !self.remote.contains(client.conn) {
+                out.push(Output::FlowControl { conn: client.conn, level });
+            }
+        }
+    }
+
+    pub(crate) fn connections(&self) -> Vec<Conn> {
+        self.sessions.keys().copied().collect()
+    }
+
+    /// Whether both the name and the user of a client identify it as a cluster daemon.
+    pub(crate) fn is_daemon(&self, conn: Conn) -> bool {
+        self.sessions.get(&conn).is_some_and(Session::is_daemon)
+    }
+
+    /// Whether a client is connected and is not waiting for the reply to a synchronous call.
+    pub(crate) fn is_asynchronous(&self, conn: Conn) -> bool {
+        self.sessions.get(&conn).is_some_and(|session| !session.has_sync_call())
+    }
+
+    /// The connection of the client that a cluster message names, if it is a client of this node.
+    pub(crate) fn find_requester(&self, request: &Request) -> Option<Conn> {
+        self.registry.by_id(request.attr("cib_clientid")?).map(|client| client.conn)
+    }
+
+    /// [BASED-1] A client of `cib_ro` cannot change anything, and only root and the cluster user
+    /// can make this node primary or secondary.
+    pub(crate) fn authorize(&self, conn: Conn, operation: Operation) -> Result<(), LegacyCode> {
+        let client = self.registry.get(conn).ok_or(rc::EACCES)?;
+        let is_read_only = client.service == READ_ONLY_SERVICE && !mutant::active("BASED-1/remove");
+        let changes_role = matches!(
             operation,
             Operation::Primary | Operation::Secondary | Operation::AllSecondary
         ) && !mutant::active("BASED-1/weaken");
-        match operation.needs_privilege() && (reads || decides && !client.privileged) {
+        match operation.needs_privilege() && (is_read_only || changes_role && !client.privileged) {
             true => Err(rc::EACCES),
             false => Ok(()),
         }
     }
 
-    pub(crate) fn refuse(&mut self, conn: Conn, request: &Request, code: i32) {
-        self.answer(conn, request, &Done::code(code));
+    pub(crate) fn refuse(
+        &mut self,
+        conn: Conn,
+        request: &Request,
+        code: LegacyCode,
+        out: &mut Outbox,
+    ) {
+        self.reply(conn, request, &Reply::new(code), out);
     }
 
-    /// Tells the client of a connection how its request went.
-    pub(crate) fn answer(&mut self, conn: Conn, request: &Request, done: &Done) {
-        let options = request.options();
-        if options.has(CallOptions::DISCARD_REPLY) {
+    /// [BASED-7] Sends a reply, unless the client wants none.
+    pub(crate) fn reply(&mut self, conn: Conn, request: &Request, reply: &Reply, out: &mut Outbox) {
+        if request.has(CallOptions::DISCARD_REPLY) {
             return;
         }
-        let asker = self.asker(conn, request);
-        if let Err(IpcError::TooLong { .. }) = self.tell(asker, &reply(request, done)) {
-            // The client gets the reason instead of waiting for what cannot come.
-            let _ = self.tell(asker, &reply(request, &Done::code(rc::EMSGSIZE)));
+        let ipc_id = self.finish_sync_call(conn, request);
+        let result = self.send(conn, ipc_id, &reply.to_message(request), out);
+        if let Err(IpcError::TooLong { .. }) = result {
+            // The client gets an error instead of waiting for a reply that cannot arrive.
+            let _ = self.send(conn, ipc_id, &Reply::new(rc::EMSGSIZE).to_message(request), out);
         }
     }
 
-    /// The client that a message of the cluster names, if it is there and waits.
-    pub(crate) fn asker_of(&mut self, request: &Request) -> Option<Conn> {
-        let id = request.attr("cib_clientid")?;
-        self.clients.by_id(id).map(|client| client.conn)
-    }
-
-    /// Who asked for something, and whether he waits for just this answer: an
-    /// upgrade is answered twice, and then he may have asked for something else.
-    pub(crate) fn asker(&mut self, conn: Conn, request: &Request) -> Asker {
-        let call = request.attr("cib_callid");
-        let is_for = |waiting: &mut Waiting| waiting.call.as_deref() == call;
-        let session = self.sessions.get_mut(&conn);
-        let session = session.filter(|_| request.options().has(CallOptions::SYNC_CALL));
-        let waiting = session.and_then(|session| session.waiting.take_if(is_for));
-        Asker { conn, request: waiting.map(|waiting| waiting.frame) }
-    }
-
-    /// Sends a text to a client.
-    pub(crate) fn tell(&mut self, asker: Asker, text: &str) -> Result<(), IpcError> {
-        let Asker { conn, request } = asker;
-        if self.remote.has_session(conn) {
-            return self.send_remote(conn, text);
+    /// Passes a peer's reply on to the client that made the request.
+    pub(crate) fn relay_reply(&mut self, reply: &Request, out: &mut Outbox) {
+        let Some(conn) = self.find_requester(reply) else { return };
+        if reply.has(CallOptions::DISCARD_REPLY) {
+            return;
         }
-        let frame = match request {
-            Some(id) => self.clients.response(conn, id, Flags::NONE, text.as_bytes()),
-            None => self.clients.event(Flags::NONE, text.as_bytes()),
+        let ipc_id = self.finish_sync_call(conn, reply);
+        if reply.has(CallOptions::SYNC_CALL) && ipc_id.is_none() {
+            // The client has its reply already, or has stopped waiting. Two nodes can both reply
+            // while each considers itself the primary.
+            return;
+        }
+        if self.send(conn, ipc_id, &reply.to_text(), out).is_err() {
+            let _ = self.send(conn, ipc_id, &Reply::new(rc::EMSGSIZE).to_message(reply), out);
+        }
+    }
+
+    /// Returns the IPC request ID to respond to, if the client is waiting for exactly this call.
+    fn finish_sync_call(&mut self, conn: Conn, request: &Request) -> Option<i32> {
+        self.sessions.get_mut(&conn)?.finish_sync_call(request)
+    }
+
+    /// Sends a reply as the response to an IPC request, or as an event if `ipc_id` is `None`.
+    fn send(
+        &mut self,
+        conn: Conn,
+        ipc_id: Option<i32>,
+        text: &str,
+        out: &mut Outbox,
+    ) -> Result<(), IpcError> {
+        if self.remote.contains(conn) {
+            return remote::send(conn, text, out);
+        }
+        let frame = match ipc_id {
+            Some(id) => self.registry.response(conn, id, Flags::NONE, text.as_bytes()),
+            None => self.registry.event(Flags::NONE, text.as_bytes()),
         };
-        match frame {
-            Ok(frame) => {
-                self.out.push(Output::Frame { conn, frame });
-                Ok(())
-            }
-            Err(why) => {
-                self.unsendable(conn, &why);
-                Err(why)
-            }
+        let frame = frame.inspect_err(|error| self.log_reply_error(conn, error, out))?;
+        out.push(Output::Frame { conn, frame });
+        Ok(())
+    }
+
+    fn log_reply_error(&self, conn: Conn, error: &IpcError, out: &mut Outbox) {
+        out.log(Level::Warning, format!("Could not reply to client {}: {error}", self.label(conn)));
+    }
+
+    fn label(&self, conn: Conn) -> &str {
+        self.registry.get(conn).map_or("?", Client::label)
+    }
+
+    /// Handles `cib_notify`, and returns the status for its acknowledgement.
+    fn subscribe(&mut self, conn: Conn, request: &Request) -> ExitCode {
+        let kind = request.attr("cib_notify_type").and_then(Notifications::from_wire);
+        let (Some(kind), Some(session)) = (kind, self.sessions.get_mut(&conn)) else {
+            return ExitCode::INVALID_PARAM;
+        };
+        let activate =
+            request.attr("cib_notify_activate").and_then(|text| text.trim().parse().ok());
+        let is_active = activate.is_some_and(|number: i64| number != 0);
+        session.subscribe(kind, is_active);
+        if kind == Notifications::DIFF {
+            let omits_history = request.attr("systole_omit") == Some("history");
+            session.subscribe(Notifications::HISTORY_DIFF, is_active && !omits_history);
         }
+        ExitCode::OK
     }
 
-    /// Whether anybody wants a notice.
-    pub(crate) fn is_wanted(&self, notice: Notice) -> bool {
-        self.sessions.values().any(|session| session.wants(notice))
+    pub(crate) fn has_subscriber(&self, kind: Notifications) -> bool {
+        self.sessions.values().any(|session| session.is_subscribed(kind))
     }
 
-    /// Sends a notice to all who want it.
-    pub(crate) fn notify(&mut self, notice: Notice, text: &str) {
-        let wanting = self.sessions.iter().filter(|(_, session)| session.wants(notice));
+    /// The connection and the user of each subscriber.
+    pub(crate) fn subscribers(&self, kind: Notifications) -> impl Iterator<Item = (Conn, &str)> {
+        let sessions = self.sessions.iter().filter(move |(_, session)| session.is_subscribed(kind));
+        sessions.filter_map(|(conn, _)| Some((*conn, self.registry.get(*conn)?.user.as_str())))
+    }
+
+    /// Sends the same notification to all subscribers. Returns those that had to be evicted.
+    #[must_use]
+    pub(crate) fn notify_all(
+        &mut self,
+        kind: Notifications,
+        text: &str,
+        out: &mut Outbox,
+    ) -> Vec<Conn> {
+        let subscribers = self.subscribers(kind).map(|(conn, _)| conn);
         let (remote, local): (Vec<Conn>, Vec<Conn>) =
-            wanting.map(|(conn, _)| *conn).partition(|conn| self.remote.has_session(*conn));
-        for conn in remote {
-            self.notify_remote(conn, text);
-        }
-        let frame = match self.clients.event(Flags::NONE, text.as_bytes()) {
-            Ok(frame) => frame,
-            Err(why) => {
-                return self.log(Level::Warning, format!("Could not notify clients: {why}"));
+            subscribers.partition(|conn| self.remote.contains(*conn));
+        let evicted = remote.into_iter().filter(|conn| !self.notify_remote(*conn, text, out));
+        let evicted = evicted.collect();
+        match self.registry.event(Flags::NONE, text.as_bytes()) {
+            Ok(frame) => {
+                for conn in local {
+                    out.push(Output::Frame { conn, frame: frame.clone() });
+                }
             }
-        };
-        for conn in local {
-            self.out.push(Output::Frame { conn, frame: frame.clone() });
+            Err(error) => out.log(Level::Warning, format!("Could not notify clients: {error}")),
         }
+        evicted
+    }
+
+    /// Sends each subscriber the notification for its user, if there is one. `text_for` is called
+    /// once for each user. Returns the subscribers that had to be evicted.
+    #[must_use]
+    pub(crate) fn notify_by_user(
+        &mut self,
+        kind: Notifications,
+        out: &mut Outbox,
+        text_for: impl Fn(&str) -> Option<String>,
+    ) -> Vec<Conn> {
+        let subscribers: Vec<(Conn, String)> =
+            self.subscribers(kind).map(|(conn, user)| (conn, user.to_owned())).collect();
+        let mut texts: BTreeMap<String, Option<String>> = BTreeMap::new();
+        let mut evicted = Vec::new();
+        for (conn, user) in subscribers {
+            let Some(text) = texts.entry(user).or_insert_with_key(|user| text_for(user)) else {
+                continue;
+            };
+            if self.remote.contains(conn) {
+                if !self.notify_remote(conn, text, out) {
+                    evicted.push(conn);
+                }
+                continue;
+            }
+            match self.registry.event(Flags::NONE, text.as_bytes()) {
+                Ok(frame) => out.push(Output::Frame { conn, frame }),
+                Err(error) => {
+                    out.log(Level::Warning, format!("Could not notify a client: {error}"));
+                }
+            }
+        }
+        evicted
+    }
+
+    /// Makes a client wait for the reply to a synchronous call, and returns the client's ID.
+    #[cfg(test)]
+    pub(crate) fn await_reply(&mut self, conn: Conn, ipc_id: i32, request: &Request) -> String {
+        self.sessions.get_mut(&conn).expect("a client").start_sync_call(ipc_id, request);
+        self.registry.get(conn).expect("a client").id.clone()
     }
 }
-
-/// Held back, also who raised the limit.
-const HELD: u8 = 2;

@@ -1,47 +1,69 @@
-//! What the CIB manager is built from, and its encoding for recordings.
+//! The CIB manager's configuration, and its encoding for recordings.
+
+use std::path::Path;
 
 use messaging::ipc::Codec;
 use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 use schema::Version;
 
-use crate::persistence::Files;
-
-/// What a daemon is made from.
+/// The configuration of a [`crate::Based`].
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The conversation with the membership daemon; none is stand-alone.
+    /// The connection to Corosync. `None` selects stand-alone mode.
     pub cluster: Option<messaging::cpg::Config>,
-    /// How texts travel on local connections.
+    /// The encoding of IPC messages.
     pub codec: Codec,
-    /// The cluster's own user.
+    /// The uid of the cluster user, `hacluster`.
     pub cluster_uid: Option<u32>,
-    /// Makes the ids of clients, which grant nothing.
+    /// Seeds the clients' IDs, which grant no access, and the CIB's index of IDs.
     pub seed: u64,
-    /// The highest feature set that is spoken.
+    /// The highest feature set that this node uses.
     pub feature_limit: FeatureSet,
     /// The newest schema that is installed.
     pub newest_schema: Version,
-    /// The files that the CIB is read from and kept in.
     pub files: Files,
 }
 
+/// Where and how the CIB is stored.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Files=StorageConfig"]
+pub struct Files {
+    /// The CIB directory, for messages. The driver opens the files.
+    #[deprecated = "later:folder=directory"]
+    pub folder: String,
+    /// Whether changes are written to disk.
+    pub writes: bool,
+    /// Whether a status section in `cib.xml` is loaded, as in stand-alone mode.
+    pub keep_status: bool,
+    /// Random bytes from the operating system, which must differ in each run.
+    pub random: [u8; 16],
+}
+
+impl Files {
+    /// The normal configuration of a cluster node, with disk writes enabled.
+    #[deprecated = "later:written=new"]
+    pub fn written(directory: &Path, random: [u8; 16]) -> Self {
+        Self { folder: directory.display().to_string(), writes: true, keep_status: false, random }
+    }
+}
+
 impl Config {
-    /// The setup for a flight recording.
+    /// Encodes the configuration for a flight recording.
     pub fn encode(&self) -> Vec<u8> {
         let Self { cluster, codec, cluster_uid, seed, feature_limit, newest_schema, files } = self;
-        let Files { folder, writes, keep_status, random } = files;
+        let Files { folder: directory, writes, keep_status, random } = files;
         setup::encode(|w| {
             w.put(cluster).put(&codec.buffer).put(cluster_uid).put(seed);
             w.put(&feature_limit.to_string()).put(&newest_schema.major).put(&newest_schema.minor);
-            w.put(folder).put(writes).put(keep_status).put(random);
+            w.put(directory).put(writes).put(keep_status).put(random);
         })
     }
 
     /// Reads what [`Config::encode`] wrote.
     ///
     /// # Errors
-    /// The setup is missing or is not this daemon's.
+    /// The data is missing, or is from another daemon.
     pub fn decode(bytes: &[u8]) -> Result<Self, SetupError> {
         setup::decode(bytes, |r| {
             Ok(Self {

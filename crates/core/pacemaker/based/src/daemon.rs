@@ -1,257 +1,296 @@
-//! The core: what comes in finds its way, what goes out is queued.
+//! The daemon: it routes inputs to its components, and coordinates startup and exit.
+//!
+//! `requests` decides where a request is executed, and `execute` executes it on this node.
 
-pub(crate) mod execute;
+mod execute;
+mod requests;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use cib::Cib;
 use cib_store::{BaseJob, BaseText};
-use messaging::cpg::{Cluster, Event, Routed};
-use messaging::ipc::{Clients, Users};
-use pcmk_types::FeatureSet;
-use sansio::edge::{self, Conn, Input, Output};
-use sansio::{Core, Mono, Now, Outbox, TimerId, TimerTable};
-use schema::Version;
+use ha_xml::Document;
+use messaging::cpg::{Cluster, Event};
+use messaging::ipc::Users;
+use pcmk_types::codes::ExitCode;
+use sansio::edge::{self, Child, ChildEvent, Conn, Input, Level};
+use sansio::{Core, Inspect, Mono, Now, TimerId};
 
-use crate::clients::session::Session;
+use crate::clients::{Clients, Eviction};
 use crate::config::Config;
-use crate::persistence::{Disk, of_disk};
-use crate::remote::Remote;
-use crate::shutdown::Leaving;
-use crate::sync::digest::Ping;
-use crate::{level, rc};
+use crate::local_cib::{LoadResult, LocalCib};
+use crate::outbox::{Outbox, Output, Timer, Timers};
+use crate::peers::Peers;
+use crate::persistence::{Persistence, StoreEvent};
+use crate::remote::RemoteAccess;
+use crate::shutdown::{CLOSE_REASON, Shutdown};
+use crate::sync::Synchronizer;
+use crate::warnings::ConfigWarnings;
 
-/// The services of the daemon; `cib_ro` may only read.
-pub const SERVICES: [&str; 3] = [READ_ONLY, "cib_rw", "cib_shm"];
-pub(crate) const READ_ONLY: &str = "cib_ro";
-
-/// After a change digests are compared when this long nothing more has changed.
-pub(crate) const QUIET: Duration = Duration::from_secs(5);
-/// Of one input: each of the clients that there may be gets something.
-const OUTPUTS_MAX: usize = 1 << 16;
-
-/// The statuses with which the daemon ends.
-pub(crate) mod exit {
-    pub(crate) const NO_INPUT: u8 = 66;
-    pub(crate) const FATAL: u8 = 100;
-    pub(crate) const DISCONNECT: u8 = 102;
-}
-
-/// Everything that waits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Timer {
-    /// Digests are compared.
-    Digest,
-    /// The end of patience when leaving.
-    Exit,
-}
-
-impl TimerId for Timer {
-    const ALL: &'static [Self] = &[Self::Digest, Self::Exit];
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::Digest => "digest",
-            Self::Exit => "exit",
-        }
-    }
-}
-
-/// The daemon. See the crate's header.
+/// The CIB manager.
 pub struct Based {
-    pub(crate) cib: Cib,
-    pub(crate) cluster: Option<Cluster>,
-    pub(crate) clients: Clients,
-    pub(crate) users: Arc<dyn Users>,
-    /// Whether an agent marks a parameter as private. It affects only the text of log lines.
-    pub is_private_parameter: fn(&str) -> bool,
-    pub(crate) sessions: BTreeMap<Conn, Session>,
-    pub(crate) remote: Remote,
-    /// This node's name; empty until it is known.
-    pub(crate) own: String,
-    pub(crate) primary: bool,
-    pub(crate) ping: Ping,
-    /// 0: no whole CIB is awaited; else 1 and how many patches were ignored.
-    pub(crate) resync: u32,
-    /// How often in a row our CIB for all was older than a change when it came.
-    pub(crate) overtaken: u32,
-    pub(crate) leaving: Option<Leaving>,
-    pub(crate) congested: bool,
-    pub(crate) feature_limit: FeatureSet,
-    pub(crate) newest_schema: Version,
-    /// When a patch carries a digest again.
-    pub(crate) next_digest: Mono,
-    /// The CIB that was found at the start cannot be used as it is: `cib_rc` of
-    /// all operations until somebody repairs it and starts the daemon again.
-    pub(crate) unusable: Option<i32>,
-    pub(crate) disk: Disk,
-    /// The warnings about unserved settings that apply to the present CIB.
-    pub(crate) unserved: Vec<String>,
-    /// A number that strangers do not know.
-    pub(crate) seed: u64,
-    pub(crate) timers: TimerTable<Timer>,
-    /// The timer that fired last.
-    pub(crate) last_timer: Option<&'static str>,
-    pub(crate) out: Outbox<Output<BaseJob>>,
-    /// What went to peers, in tests without a cluster.
-    #[cfg(test)]
-    pub(crate) sent: Vec<(messaging::cluster::Destination, String)>,
+    cib: LocalCib,
+    clients: Clients,
+    remote: RemoteAccess,
+    peers: Peers,
+    sync: Synchronizer,
+    persistence: Persistence,
+    shutdown: Shutdown,
+    warnings: ConfigWarnings,
+    is_private_parameter: fn(&str) -> bool,
+    timers: Timers,
+    /// The timer that fired last, for the simulator's coverage.
+    last_timer: Option<&'static str>,
+    out: Outbox,
 }
 
 impl Based {
-    /// A daemon that asks for its files first. When it has them it serves at
-    /// once if it is alone, in a cluster when it is in its group.
+    /// Creates a daemon that first reads its files. It accepts clients once it has joined its
+    /// process group or, in stand-alone mode, as soon as it has the files.
     pub fn new(now: Now, config: Config, users: Arc<dyn Users>) -> Self {
-        let disk = Disk::new(&config);
         let mut based = Self {
-            cib: Cib::empty(FeatureSet::LOWEST, config.newest_schema, 0),
-            cluster: config.cluster.map(Cluster::new),
-            clients: Clients::new(config.codec, config.cluster_uid, config.seed),
-            users,
+            cib: LocalCib::new(&config, Arc::clone(&users)),
+            clients: Clients::new(&config, users),
+            remote: RemoteAccess::new(),
+            persistence: Persistence::new(&config),
+            peers: Peers::new(config.cluster),
+            sync: Synchronizer::default(),
+            shutdown: Shutdown::default(),
+            warnings: ConfigWarnings::default(),
             is_private_parameter: |_| false,
-            sessions: BTreeMap::new(),
-            remote: Remote::new(),
-            own: String::new(),
-            primary: false,
-            ping: Ping::default(),
-            resync: 0,
-            overtaken: 0,
-            leaving: None,
-            congested: false,
-            feature_limit: config.feature_limit,
-            newest_schema: config.newest_schema,
-            next_digest: Mono(0),
-            unusable: None,
-            disk,
-            unserved: Vec::new(),
-            seed: config.seed,
-            timers: TimerTable::new(),
+            timers: Timers::new(),
             last_timer: None,
-            out: Outbox::with_bound(OUTPUTS_MAX),
-            #[cfg(test)]
-            sent: Vec::new(),
+            out: Outbox::new(),
         };
-        based.drain_disk(now);
+        based.drain_store(now);
         based
     }
 
-    /// The CIB is there.
-    pub(crate) fn start(&mut self) {
-        if let Some(code) = self.unusable {
-            let text = format!(
-                "The CIB cannot be used: {}. All requests will be refused until you correct the \
-                 CIB and restart the cluster on this node",
-                rc::text(code)
-            );
-            self.log(edge::Level::Error, text);
+    /// Checks remote logins with this PAM service instead of `login`.
+    #[must_use]
+    pub fn with_pam_service(mut self, service: String) -> Self {
+        self.remote.set_pam_service(service);
+        self
+    }
+
+    /// Also masks the parameters that agents mark as private when a change is logged.
+    #[must_use]
+    pub fn with_private_parameters(self, is_private_parameter: fn(&str) -> bool) -> Self {
+        Self { is_private_parameter, ..self }
+    }
+
+    pub fn cib(&self) -> &Cib {
+        self.cib.get()
+    }
+
+    /// Whether this node has the primary role, which the DC gives to its own CIB manager.
+    pub fn is_primary(&self) -> bool {
+        self.sync.is_primary()
+    }
+
+    /// Handles an input that is for neither the store nor the cluster connection.
+    fn route_input(&mut self, now: Now, input: Input<BaseText>) {
+        let out = &mut self.out;
+        match input {
+            Input::Accepted { conn, .. } | Input::Incoming { conn, .. }
+                if self.shutdown.is_started() =>
+            {
+                out.push(Output::Close { conn, why: CLOSE_REASON.into() });
+            }
+            Input::Accepted { conn, service, peer } => {
+                self.clients.accept(conn, &service, peer, out);
+            }
+            Input::Incoming { conn, address, .. } => self.remote.on_incoming(now, conn, address),
+            Input::Frame { conn, frame } if self.remote.is_pending(conn) => {
+                self.remote.on_frame(now, conn, &frame, out);
+            }
+            Input::Frame { conn, frame } => self.on_client_frame(now, conn, &frame),
+            Input::Closed { conn, why } if self.remote.is_pending(conn) => {
+                self.remote.on_closed(now, conn, &why, out);
+            }
+            Input::Closed { conn, why } => self.on_client_closed(now, conn, &why),
+            Input::Blocked(conn) => {
+                if let Err(reason) = self.clients.on_blocked(now, conn) {
+                    self.evict(conn, reason);
+                }
+            }
+            Input::Writable(conn) => self.clients.on_writable(conn),
+            Input::Listening(id) => self.remote.on_listen_result(id, None, out),
+            Input::ListenFailed { id, why } => self.remote.on_listen_result(id, Some(&why), out),
+            Input::Child { child, event } => self.on_login_checked(now, child, &event),
+            Input::Stop => self.stop(now),
+            Input::Reload => out.push(Output::ReopenLogs),
+            _ => {}
         }
-        self.read_remote_ports();
-        self.warn_about_unserved_settings();
-        match &mut self.cluster {
-            Some(cluster) => cluster.start(),
-            None => {
-                self.own = "localhost".into();
-                self.primary = true;
-                self.serve();
+    }
+
+    fn drain_store(&mut self, now: Now) {
+        while let Some(event) = self.persistence.poll_event(&mut self.clients, &mut self.out) {
+            match event {
+                StoreEvent::Loaded(document) => self.on_loaded(now, document),
+                StoreEvent::Released(call) => self.dispatch(now, &call),
             }
         }
-    }
-
-    fn serve(&mut self) {
-        let text = "Pacemaker CIB manager successfully started and accepting connections";
-        self.log(edge::Level::Notice, text.into());
-        self.out.push(Output::Ready);
-        self.start_remote_access();
-    }
-
-    /// The CIB.
-    pub fn cib(&self) -> &Cib {
-        &self.cib
-    }
-
-    /// Whether this node is the one that decides for all.
-    pub fn is_primary(&self) -> bool {
-        self.primary
-    }
-
-    pub(crate) fn log(&mut self, level: edge::Level, text: String) {
-        self.out.push(Output::Log { part: "cib", level, text });
-    }
-
-    /// As which version we speak.
-    pub(crate) fn level(&self) -> FeatureSet {
-        level::of_cib(self.cib.level(), self.feature_limit)
     }
 
     fn drain_cluster(&mut self, now: Now) {
-        while let Some(output) = self.cluster.as_mut().and_then(Cluster::poll_output) {
-            match output.route() {
-                Routed::Output(output) => self.out.push(output),
-                Routed::Event(event) => self.cluster_event(now, event),
-            }
+        while let Some(event) = self.peers.poll_event(&mut self.out) {
+            self.on_cluster_event(now, event);
         }
     }
 
-    fn cluster_event(&mut self, now: Now, event: Event) {
+    fn on_cluster_event(&mut self, now: Now, event: Event) {
         match event {
             Event::Joined { name, .. } => {
-                self.own = name;
-                self.serve();
+                self.peers.on_joined(name);
+                self.accept_connections();
             }
-            Event::Message(message) => self.message(now, &message),
-            Event::Congested(many) => self.congested(many),
-            Event::Peer(_) | Event::Group { .. } => self.peers_changed(now),
+            Event::Message(message) => self.on_peer_message(now, &message),
+            Event::Congested(is_congested) => {
+                self.clients.set_congested(is_congested, &mut self.out);
+            }
+            Event::Peer(_) | Event::Group { .. } => {
+                self.shutdown.on_peers_changed(
+                    now,
+                    &mut self.peers,
+                    &mut self.timers,
+                    &mut self.out,
+                );
+            }
             Event::NodeList { .. } | Event::Quorum { .. } => {}
             Event::Refused { why } => {
                 let text = format!("Cannot sign in to the cluster... terminating: {why}");
-                self.end(now, exit::FATAL, edge::Level::Critical, text);
+                self.exit(now, ExitCode::FATAL, Level::Critical, &text);
             }
-            Event::Lost { .. } if self.leaving.is_some() => {
-                self.end(now, 0, edge::Level::Info, "Corosync disconnection complete".into());
+            Event::Lost { .. } if self.shutdown.is_started() => {
+                self.exit(now, ExitCode::OK, Level::Info, "Corosync disconnection complete");
             }
             Event::Lost { why } => {
                 let text = format!("Lost connection to cluster layer, shutting down: {why}");
-                self.end(now, exit::DISCONNECT, edge::Level::Critical, text);
+                self.exit(now, ExitCode::DISCONNECT, Level::Critical, &text);
             }
             Event::Left => {
-                self.end(now, 0, edge::Level::Info, "Left the Corosync process group".into());
+                self.exit(now, ExitCode::OK, Level::Info, "Left the Corosync process group");
             }
         }
     }
 
-    pub(crate) fn end(&mut self, now: Now, code: u8, level: edge::Level, text: String) {
-        self.log(level, text);
-        self.exit_when_written(now, code);
+    /// Continues the startup once the CIB has been read from disk.
+    fn on_loaded(&mut self, now: Now, document: Document) {
+        let result = self.cib.load(document, &mut self.out);
+        if result == LoadResult::TooNew {
+            // The files stay unchanged, because the store writes nothing before the validation.
+            // pacemakerd does not respawn a daemon that exits with this status.
+            return self.out.push(Output::Exit { code: ExitCode::FATAL.status() });
+        }
+        self.persistence.on_validated(now, result == LoadResult::Valid);
+        self.remote.read_ports(self.cib.document().root());
+        self.warnings.update(self.cib.document(), self.remote.ports(), &mut self.out);
+        self.peers.connect();
+        if self.peers.is_stand_alone() {
+            self.sync.start_stand_alone();
+            self.accept_connections();
+        }
+    }
+
+    fn accept_connections(&mut self) {
+        let text = "Pacemaker CIB manager successfully started and accepting connections";
+        self.out.log(Level::Notice, text);
+        self.out.push(Output::Ready);
+        self.remote.listen(&mut self.out);
+    }
+
+    fn on_login_checked(&mut self, now: Now, child: Child, event: &ChildEvent) {
+        if let Some(login) = self.remote.finish_check(child, event, &mut self.out) {
+            if let Some(conn) = self.clients.remote_to_displace() {
+                self.evict(conn, Eviction::LongestIdle);
+            }
+            self.clients.accept_remote(now, login, &mut self.out);
+        }
+        self.remote.start_checks(&mut self.out);
+    }
+
+    fn on_client_closed(&mut self, now: Now, conn: Conn, reason: &str) {
+        // [BASED-23] A client may send an asynchronous request and exit, so that request proceeds.
+        // A client that disconnects during a synchronous one was interrupted.
+        if self.clients.is_asynchronous(conn) {
+            self.release_parked(now, conn);
+        }
+        self.persistence.remove_client(conn);
+        self.clients.on_closed(conn, reason, &mut self.out);
+    }
+
+    fn evict(&mut self, conn: Conn, reason: Eviction) {
+        self.persistence.remove_client(conn);
+        self.clients.evict(conn, reason, &mut self.out);
+    }
+
+    /// The remote connection that times out next, either before its login or while it is blocked.
+    fn next_remote_deadline(&self) -> Option<(Mono, Conn)> {
+        self.clients.next_eviction().into_iter().chain(self.remote.next_deadline()).min()
+    }
+
+    /// Handles one deadline of the store, of a remote connection or of the cluster connection.
+    fn handle_component_timeout(&mut self, now: Now) {
+        let is_due = |deadline: Mono| deadline <= now.mono;
+        if self.persistence.poll_timeout().is_some_and(is_due) {
+            self.persistence.handle_timeout(now);
+            self.drain_store(now);
+        } else if let Some((_, conn)) = self.next_remote_deadline().filter(|(at, _)| is_due(*at)) {
+            match self.remote.is_pending(conn) {
+                true => self.remote.on_timeout(now, conn, &mut self.out),
+                false => self.evict(conn, Eviction::NotReading),
+            }
+        } else {
+            self.last_timer = self.peers.handle_timeout(now);
+        }
+    }
+
+    /// Starts a clean shutdown after SIGTERM: clients are disconnected, then peers are notified.
+    fn stop(&mut self, now: Now) {
+        if self.shutdown.is_started() {
+            return;
+        }
+        self.shutdown.start();
+        if !self.persistence.is_loaded() {
+            // There are no clients or peers yet.
+            return self.exit(now, ExitCode::OK, Level::Info, "Exiting before startup completed");
+        }
+        self.remote.stop(CLOSE_REASON, &mut self.out);
+        let connections = self.clients.connections();
+        self.out.log(Level::Info, format!("Disconnecting {} clients", connections.len()));
+        for conn in connections {
+            self.persistence.remove_client(conn);
+            self.clients.close(conn, CLOSE_REASON.into(), &mut self.out);
+        }
+        self.shutdown.announce(now, &mut self.peers, &mut self.timers, &mut self.out);
+        if self.peers.is_stand_alone() {
+            self.exit(now, ExitCode::OK, Level::Info, "Exiting");
+        }
+    }
+
+    /// Logs the reason, and exits once everything is on disk.
+    fn exit(&mut self, now: Now, code: ExitCode, level: Level, reason: &str) {
+        self.out.log(level, reason);
+        self.persistence.exit_when_saved(now, code);
+        self.drain_store(now);
     }
 }
 
 impl Core for Based {
     type Input = Input<BaseText>;
-    type Output = Output<BaseJob>;
+    type Output = edge::Output<BaseJob>;
 
-    fn handle(&mut self, now: Now, input: Input<BaseText>) {
-        let input = match of_disk(input) {
-            Ok(input) => {
-                self.disk_input(now, input);
-                None
+    fn handle(&mut self, now: Now, input: Self::Input) {
+        match self.persistence.take_input(now, input) {
+            None => self.drain_store(now),
+            Some(input) => {
+                if let Some(input) = self.peers.take_input(now, input) {
+                    self.route_input(now, input);
+                }
             }
-            Err(input) => match &mut self.cluster {
-                Some(cluster) => cluster.take(now, input),
-                None => Some(input),
-            },
-        };
-        match input.and_then(|input| self.take_remote(now, input)) {
-            Some(Input::Accepted { conn, service, peer }) => self.accepted(conn, &service, peer),
-            Some(Input::Frame { conn, frame }) => self.frame(now, conn, &frame),
-            Some(Input::Closed { conn, why }) => self.closed(now, conn, &why),
-            Some(Input::Blocked(conn)) => self.blocked(conn),
-            Some(Input::Stop) => self.stop(now),
-            Some(Input::Reload) => self.out.push(Output::ReopenLogs),
-            _ => {}
         }
         self.drain_cluster(now);
     }
@@ -260,30 +299,60 @@ impl Core for Based {
         let due = self.timers.pop_due(now.mono);
         self.last_timer = due.map(TimerId::name);
         match due {
-            Some(Timer::Digest) => self.compare_digests(now),
-            Some(Timer::Exit) => self.patience_ends(now),
-            None if self.disk_timeout(now) || self.remote_timeout(now) => {}
-            None => {
-                if let Some(cluster) = &mut self.cluster {
-                    cluster.handle_timeout(now);
-                    self.last_timer = cluster.last_timer();
-                }
+            Some(Timer::Digest) => {
+                let Self { sync, cib, peers, timers, out, .. } = self;
+                sync.on_digest_timer(now, cib, peers, timers, out);
             }
+            Some(Timer::Exit) => {
+                let reason = "Forcing exit: no peer acknowledged the shutdown request";
+                self.exit(now, ExitCode::ERROR, Level::Notice, reason);
+            }
+            None => self.handle_component_timeout(now),
         }
         self.drain_cluster(now);
     }
 
-    fn poll_output(&mut self) -> Option<Output<BaseJob>> {
+    fn poll_output(&mut self) -> Option<Self::Output> {
         self.out.pop()
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        let cluster = self.cluster.as_ref().and_then(Cluster::poll_timeout);
-        let deadlines = [cluster, self.disk.poll_timeout(), self.remote.poll_timeout()];
-        deadlines.into_iter().flatten().chain(self.timers.next()).min()
+        let remote = self.next_remote_deadline().map(|(deadline, _)| deadline);
+        let deadlines = [
+            self.peers.poll_timeout(),
+            self.persistence.poll_timeout(),
+            remote,
+            self.timers.next(),
+        ];
+        deadlines.into_iter().flatten().min()
     }
 }
 
 impl edge::Daemon for Based {
     type Jobs = BaseJob;
+}
+
+/// The states and timers whose coverage a simulator campaign reports.
+impl Inspect for Based {
+    fn states() -> &'static [&'static str] {
+        &["starting", "secondary", "resync", "primary", "leaving"]
+    }
+
+    fn timers() -> Vec<&'static str> {
+        Timer::ALL.iter().map(|timer| timer.name()).chain(Cluster::timers()).collect()
+    }
+
+    fn state(&self) -> &'static str {
+        match () {
+            () if self.shutdown.is_started() => "leaving",
+            () if !self.peers.has_joined() => "starting",
+            () if self.sync.is_primary() => "primary",
+            () if self.sync.is_resync_pending() => "resync",
+            () => "secondary",
+        }
+    }
+
+    fn last_timer(&self) -> Option<&'static str> {
+        self.last_timer
+    }
 }

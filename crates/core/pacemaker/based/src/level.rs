@@ -1,20 +1,21 @@
-//! The feature level: as which version the daemon speaks (`docs/spec/feature-level.md`).
+//! The feature set whose protocol and behaviour the daemon follows; see
+//! `docs/spec/feature-level.md`.
 
 use pcmk_types::FeatureSet;
 use schema::Version;
 
-/// Where the schema directory ends below this, a new CIB is of the lowest level:
-/// what is installed beside us is older.
+/// If the newest installed schema is older than this, the Pacemaker packages on this node are older
+/// too, and a new CIB gets the lowest feature set.
 const SCHEMA_OF_DEFAULT: Version = Version::V3_10;
 
-/// The level at which we speak where the CIB has this feature set: never above
-/// the local limit, never below what we speak at all.
-pub fn of_cib(feature_set: Option<FeatureSet>, limit: FeatureSet) -> FeatureSet {
+/// The feature set to use for a CIB that has `feature_set`. It is never above the local limit, and
+/// never below the lowest that Systole supports.
+pub(crate) fn of_cib(feature_set: Option<FeatureSet>, limit: FeatureSet) -> FeatureSet {
     feature_set.unwrap_or_default().min(limit).max(FeatureSet::LOWEST)
 }
 
-/// The level of a CIB that is made from nothing, where the newest schema is this.
-pub fn of_new_cib(newest_schema: Version, limit: FeatureSet) -> FeatureSet {
+/// The feature set of a new, empty CIB, given the newest installed schema.
+pub(crate) fn of_new_cib(newest_schema: Version, limit: FeatureSet) -> FeatureSet {
     if newest_schema < SCHEMA_OF_DEFAULT {
         limit.min(FeatureSet::LOWEST)
     } else {

@@ -1,55 +1,68 @@
-//! The CIB manager: one document on every node, changed by operations in one
+//! The CIB manager: every node has a copy of the CIB, and executes the same changes in the same
 //! order.
 //!
 //! ```text
-//!  client ─ request ─▶ local()  ─ reads ──────────────▶ perform ─▶ answer
-//!                        │ changes, as the request that it is
-//!                        ▼
-//!                     cluster (one order for all nodes)
-//!                        │
-//!  peers ─ messages ─▶ peer()  ──────────────────────▶ perform ─▶ notices to clients
-//!                        │                                    └─▶ answer to the client
-//!                        └─ answers, digests, whole CIBs           whose request it was
+//!  client ── request ──▶ route ── query ──▶ execute ──▶ reply
+//!                          │ change
+//!                          ▼
+//!                   process group (one delivery order for all nodes)
+//!                          │
+//!  peers ── message ───▶ route ───────────▶ execute ──▶ notifications, log, disk
+//!                          │                   └──────▶ reply, on the client's node
+//!                          └──▶ relayed replies, digest comparison
 //! ```
 //!
-//! Invariants: a change is performed where and when the group's order has it and
-//! nowhere else; who only reads changes nothing; nothing that a peer or client
-//! sends ends the daemon, but a peer's answer to our own farewell.
+//! [`Based`] routes inputs to these components, each of which owns its state:
 //!
-//! [`Based`] owns the conversation with the membership daemon, its clients, and
-//! the [`cib::Cib`]. `docs/spec/based.md` has the rules.
+//! | Component | Concern |
+//! |---|---|
+//! | `LocalCib` | The document, and the execution of requests on it |
+//! | `Clients` | Identities, privileges, replies and subscriptions |
+//! | `RemoteAccess` | TCP listeners and logins |
+//! | `Peers` | The cluster connection and its messages |
+//! | `Synchronizer` | The primary role, digest comparisons and full syncs |
+//! | `Persistence` | The store, and the requests and replies that wait for the disk |
+//! | `Shutdown` | The handshake before the daemon leaves the process group |
 //!
-//! Sources: `daemons/based` and `lib/cib` of Pacemaker 2.1.5 and 2.1.9, and
-//! recordings of 2.1.5's daemons.
+//! # Invariants
+//! - In a cluster, a change is executed only when the process group delivers it.
+//! - A read-only client changes nothing.
+//! - No message from a client or a peer makes the daemon exit, except the acknowledgement of its
+//!   own shutdown request.
+//!
+//! `docs/spec/based.md` has the requirements. Sources: `daemons/based` and `lib/cib` of Pacemaker
+//! 2.1.5 and 2.1.9, and recordings of 2.1.5's daemons.
 
 mod audit;
 mod clients;
 mod config;
 mod daemon;
-mod inspect;
-pub mod level;
+mod level;
+mod local_cib;
 pub mod login_check;
 mod notify;
+mod outbox;
 mod peers;
 mod persistence;
+mod rc;
 mod record;
 mod remote;
 mod reply;
 mod request;
-pub mod route;
+mod route;
 mod shutdown;
 mod stamp;
 mod sync;
+mod upgrade;
 mod warnings;
 
-pub use config::Config;
-pub use daemon::{Based, SERVICES};
-pub use persistence::Files;
+pub use clients::SERVICES;
+pub use config::{Config, Files};
+pub use daemon::Based;
 pub use remote::PORT_ATTRIBUTES;
-pub use request::Request;
 pub use warnings::DAEMON_BACKLOG;
 
-/// The mutations of the specification.
+/// The mutants of the safety requirements in `docs/spec/based.md`.
 pub const MUTANTS: &[&str] = &[
     "BASED-1/remove",
     "BASED-1/weaken",
@@ -71,29 +84,7 @@ pub const MUTANTS: &[&str] = &[
     "BASED-19/weaken",
 ];
 
-/// The mutations of remote access. They are listed apart, because no simulation has remote clients.
+/// The mutants of remote access. They are listed separately, because the simulator has no remote
+/// clients.
 pub const REMOTE_MUTANTS: &[&str] =
     &["BASED-25/remove", "BASED-25/weaken", "BASED-27/remove", "BASED-27/weaken"];
-
-/// `cib_rc` of what this crate refuses itself.
-mod rc {
-    pub(crate) const EPERM: i32 = -1;
-    pub(crate) const EAGAIN: i32 = -11;
-    pub(crate) const EACCES: i32 = -13;
-    pub(crate) const EINVAL: i32 = -22;
-    pub(crate) const EPROTO: i32 = -71;
-    pub(crate) const EMSGSIZE: i32 = -90;
-    pub(crate) const ENOTCONN: i32 = -107;
-    pub(crate) const OLD_DATA: i32 = -205;
-    pub(crate) const DIFF_FAILED: i32 = -206;
-    pub(crate) const DIFF_RESYNC: i32 = -207;
-    #[cfg(test)]
-    pub(crate) const SCHEMA_VALIDATION: i32 = -203;
-    pub(crate) const SCHEMA_UNCHANGED: i32 = -211;
-    pub(crate) const NODE_UNKNOWN: i32 = -214;
-
-    /// What it means.
-    pub(crate) fn text(code: i32) -> String {
-        pcmk_types::codes::LegacyCode(code).text()
-    }
-}

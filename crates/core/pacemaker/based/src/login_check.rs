@@ -1,14 +1,17 @@
 //! The exchange with the process that checks a remote login.
 //!
-//! The daemon executes its own program with [`ARGUMENT`] and the name of the PAM service. It puts the
-//! client's address in [`ADDRESS_VARIABLE`], and writes the user, a NUL and the password to its standard input. The process prints [`ACCEPTED`]
-//! and exits with 0, or prints the reason for a refusal. Unlike a thread, a process can be killed
-//! when a PAM module hangs, and a module that crashes cannot take the daemon with it.
+//! The daemon executes its own program with [`ARGUMENT`] and the name of the PAM service. It puts
+//! the client's address in [`ADDRESS_VARIABLE`], and writes the user, a NUL and the password to
+//! standard input. The process prints [`ACCEPTED`] and exits with 0, or prints the reason for a
+//! refusal. Unlike a thread, a process can be killed when a PAM module hangs, and a module that
+//! crashes cannot take the daemon with it.
 
 use std::time::Duration;
 
 use sansio::edge::{Care, Child, ChildEvent, Spawn};
 use sansio::mutant;
+
+use crate::rc;
 
 /// The first argument of the process.
 pub const ARGUMENT: &str = "--check-remote-login";
@@ -51,25 +54,39 @@ pub(crate) fn spawn(
     }
 }
 
-/// [BASED-25] The reason to refuse a login, unless the process has explicitly accepted it.
-pub(crate) fn refusal(event: &ChildEvent) -> Option<String> {
-    Some(match event {
-        _ if mutant::active("BASED-25/remove") => return None,
-        ChildEvent::Exited { code: 0, said } if said.stdout == ACCEPTED.as_bytes() => return None,
-        ChildEvent::Exited { code: 1, said } if !said.stdout.is_empty() => {
-            String::from_utf8_lossy(&said.stdout).into_owned()
+/// Why a login is refused.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum LoginError {
+    /// The process refused the login, and printed this reason.
+    #[error("{}", String::from_utf8_lossy(stdout))]
+    Refused { stdout: Vec<u8> },
+    #[error("the login check exited with status {status} and without a result")]
+    NoVerdict { status: i32 },
+    #[error("the login check was killed by signal {signal}")]
+    Killed { signal: i32 },
+    #[error("PAM did not answer in time")]
+    TimedOut,
+    #[error("cannot start the login check: {}", rc::from_errno(*errno).text())]
+    SpawnFailed { errno: i32 },
+    #[error("cannot start the login check: {reason}")]
+    NoSecret { reason: String },
+}
+
+/// [BASED-25] A login is valid only if the process has explicitly accepted it.
+pub(crate) fn verdict(event: &ChildEvent) -> Result<(), LoginError> {
+    match event {
+        _ if mutant::active("BASED-25/remove") => Ok(()),
+        ChildEvent::Exited { code: 0, said: output } if output.stdout == ACCEPTED.as_bytes() => {
+            Ok(())
         }
-        _ if mutant::active("BASED-25/weaken") => return None,
-        ChildEvent::Exited { code, .. } => {
-            format!("the login check exited with status {code} and without a result")
+        ChildEvent::Exited { code: 1, said: output } if !output.stdout.is_empty() => {
+            Err(LoginError::Refused { stdout: output.stdout.clone() })
         }
-        ChildEvent::Signalled { signal, .. } => {
-            format!("the login check was killed by signal {signal}")
-        }
-        ChildEvent::TimedOut { .. } => "PAM did not answer in time".into(),
-        ChildEvent::SpawnFailed { errno, .. } => {
-            format!("cannot start the login check: {}", crate::rc::text(-errno))
-        }
-        ChildEvent::NoSecret { why } => format!("cannot start the login check: {why}"),
-    })
+        _ if mutant::active("BASED-25/weaken") => Ok(()),
+        ChildEvent::Exited { code, .. } => Err(LoginError::NoVerdict { status: *code }),
+        ChildEvent::Signalled { signal, .. } => Err(LoginError::Killed { signal: *signal }),
+        ChildEvent::TimedOut { .. } => Err(LoginError::TimedOut),
+        ChildEvent::SpawnFailed { errno, .. } => Err(LoginError::SpawnFailed { errno: *errno }),
+        ChildEvent::NoSecret { why } => Err(LoginError::NoSecret { reason: why.clone() }),
+    }
 }

@@ -1,120 +1,165 @@
-//! What users may know: their groups, and what they are told of changes.
-//!
-//! Whether they may ask and change is the CIB's to say; what is told to all who
-//! listen is filtered here, which the reference does not do.
+//! Builds the notifications for a change [BASED-8], and filters them by each subscriber's ACLs.
+//! Upstream does not filter notifications.
 
-use cib::acl::{Acl, ReadablePatch, readable_patch};
-use ha_xml::Document;
-use sansio::edge::{Conn, Level, Output};
+use cib::acl::{self, Acl, ReadablePatch, readable_patch};
+use cib::{ChangedSections, Operation};
+use ha_xml::{Document, Element, NodeRef};
+use pcmk_types::codes::LegacyCode;
+use sansio::edge::{Conn, Level};
 use sansio::mutant;
 
-use crate::clients::session::Notice;
-use crate::daemon::Based;
+use crate::clients::{Clients, DIFF_NOTIFY, Notifications, REFRESH_NOTIFY};
+use crate::local_cib::LocalCib;
+use crate::outbox::Outbox;
+use crate::rc;
+use crate::reply::wrapped;
 use crate::request::Request;
 
-/// A user who is told of a change.
-pub(crate) struct Listener<'a> {
-    user: &'a str,
-    groups: &'a [String],
-    after: &'a Document,
+/// The request's input is omitted from this size on. The patchset describes the change anyway, and
+/// the controller would miss a notification that is too large for its connection.
+const MAX_INPUT_BYTES: usize = messaging::ipc::BUFFER_DEFAULT / 2;
+
+/// A change for `cib_diff_notify`. A refused change is reported too if it has a patchset.
+pub(crate) struct DiffNotification<'a> {
+    pub(crate) request: &'a Request,
+    pub(crate) operation: Operation,
+    pub(crate) input: Option<NodeRef<'a>>,
+    pub(crate) code: LegacyCode,
+    pub(crate) patch: &'a Document,
+    /// The CIB before the change. It is set only if ACLs applied to a subscriber in that CIB.
+    pub(crate) filter_from: Option<&'a Document>,
 }
 
-impl Listener<'_> {
-    fn acl(&self, document: &Document) -> Option<Acl> {
-        let is_needed = cib::acl::needed(document, self.user);
-        is_needed.then(|| Acl::of(document, self.user, self.groups))
+impl DiffNotification<'_> {
+    /// Notifies the subscribers, and returns the connections of those that had to be evicted.
+    #[must_use]
+    pub(crate) fn send(
+        &self,
+        cib: &LocalCib,
+        clients: &mut Clients,
+        out: &mut Outbox,
+    ) -> Vec<Conn> {
+        self.log_versions(out);
+        let kind = match self.is_history_update() {
+            true => Notifications::HISTORY_DIFF,
+            false => Notifications::DIFF,
+        };
+        if !clients.has_subscriber(kind) {
+            return Vec::new();
+        }
+        let header = self.header();
+        let mut body = format!("<cib_generation>{}</cib_generation>", generation(cib.document()));
+        let input = self.input.map(|input| wrapped("cib_update", input));
+        body.extend(input.filter(|text| text.len() < MAX_INPUT_BYTES));
+        body.push_str(&wrapped("cib_update_result", self.patch.root()));
+        let unfiltered = header.to_message_around(&body);
+        let Some(before) = self.filter_from else {
+            return clients.notify_all(kind, &unfiltered, out);
+        };
+        clients.notify_by_user(kind, out, |user| {
+            match patch_for_user(user, &cib.groups_of(user), before, cib.document()) {
+                ReadablePatch::Whole => Some(unfiltered.clone()),
+                // The request's input and the attributes of the `cib` element may be hidden too.
+                ReadablePatch::Part(patch) => Some(header.to_message_around(&format!(
+                    "<cib_generation><generation_tuple/></cib_generation>{}",
+                    wrapped("cib_update_result", patch.root())
+                ))),
+                ReadablePatch::Nothing => None,
+            }
+        })
     }
 
-    /// [BASED-17] What he may know of the change from the document before: all,
-    /// a part, or nothing.
-    fn patch(&self, before: &Document) -> ReadablePatch {
-        if mutant::active("BASED-17/remove") {
-            return ReadablePatch::Whole;
-        }
-        let old = self.acl(before).filter(|_| !mutant::active("BASED-17/weaken"));
-        let new = self.acl(self.after);
-        readable_patch((before, old.as_ref()), (self.after, new.as_ref()))
+    fn header(&self) -> Element {
+        let Self { request, operation, input, code, patch, .. } = *self;
+        Element::new("notify")
+            .with("t", "cib_notify")
+            .with("subt", DIFF_NOTIFY)
+            .with("cib_op", operation.name())
+            .with_opt("cib_clientid", request.attr("cib_clientid"))
+            .with_opt("cib_clientname", request.attr("cib_clientname"))
+            .with_opt("cib_callid", request.attr("cib_callid"))
+            .with_opt("src", request.origin())
+            .with_number("cib_rc", code.0)
+            .with_opt("cib_object", patch.root().attr("id"))
+            .with("cib_object_type", input.unwrap_or(patch.root()).name())
+    }
+
+    /// [BASED-30] Whether a controller has changed nothing but resource history and the version.
+    fn is_history_update(&self) -> bool {
+        let Self { request, operation, patch, .. } = *self;
+        let paths = patch.root().elements().filter_map(|change| change.attr("path"));
+        let mut paths = paths.filter(|path| *path != "/cib").peekable();
+        matches!(request.attr("cib_clientname"), Some("crmd" | "pacemaker-controld"))
+            && (operation == Operation::Delete
+                || operation == Operation::Modify && request.is_for_status())
+            && paths.peek().is_some()
+            && paths.all(|path| path.starts_with("/cib/status/") && path.contains("]/lrm["))
+    }
+
+    fn log_versions(&self, out: &mut Outbox) {
+        let Ok(versions) = ha_xml::patchset::versions(self.patch.root()) else { return };
+        let (level, action) = match self.code {
+            rc::OK => (Level::Trace, "Updated"),
+            _ => (Level::Warning, "Refused to update"),
+        };
+        let text = format!(
+            "{action} CIB generation {} to {} from client {} call {} ({}) ({})",
+            versions.source,
+            versions.target,
+            self.request.attr("cib_clientname").unwrap_or("?"),
+            self.request.attr("cib_callid").unwrap_or(""),
+            self.request.origin().unwrap_or("unspecified peer"),
+            self.code.text(),
+        );
+        out.log(level, text);
     }
 }
 
-impl Based {
-    /// The groups that the system has for whoever asks; not asked for those
-    /// whom no permissions bind.
-    pub(crate) fn groups(&self, user: Option<&str>) -> Vec<String> {
-        match user {
-            Some(user) if cib::acl::needed(self.cib.document(), user) => self.users.groups(user),
-            _ => Vec::new(),
-        }
-    }
+/// Whether ACLs apply to the user of any client that subscribes to diffs.
+pub(crate) fn has_restricted_subscriber(clients: &Clients, cib: &Document) -> bool {
+    clients.subscribers(Notifications::DIFF).any(|(_, user)| acl::is_required(cib, user))
+}
 
-    /// Whether who asks may not know all: a digest of the whole would tell him
-    /// whether he guessed the rest.
-    pub(crate) fn is_restricted(&self, request: &Request) -> bool {
-        let document = self.cib.document();
-        request.attr("cib_user").is_some_and(|user| cib::acl::needed(document, user))
+/// [BASED-17] The part of a change that a user may see. Each document is filtered by its own ACLs,
+/// so that the patchset reveals nothing that was hidden before the change or is hidden after it.
+fn patch_for_user(
+    user: &str,
+    groups: &[String],
+    before: &Document,
+    after: &Document,
+) -> ReadablePatch {
+    if mutant::active("BASED-17/remove") {
+        return ReadablePatch::Whole;
     }
+    let acl_in = |cib| acl::is_required(cib, user).then(|| Acl::of(cib, user, groups));
+    let old_acl = acl_in(before).filter(|_| !mutant::active("BASED-17/weaken"));
+    let new_acl = acl_in(after);
+    readable_patch((before, old_acl.as_ref()), (after, new_acl.as_ref()))
+}
 
-    /// The CIB as a user sees it; nothing when he sees nothing of it.
-    pub(crate) fn view(&self, user: Option<&str>) -> Option<Document> {
-        let document = self.cib.document();
-        match user.filter(|user| cib::acl::needed(document, user)) {
-            Some(user) => Acl::of(document, user, &self.users.groups(user)).readable(document),
-            None => Some(document.snapshot()),
-        }
+/// Sends the `cib_refresh_notify` that Pacemaker 2.1.5's daemons expect after a replacement.
+/// Returns the connections of the subscribers that had to be evicted.
+#[must_use]
+pub(crate) fn send_refresh(
+    sections: ChangedSections,
+    cib: &Document,
+    clients: &mut Clients,
+    out: &mut Outbox,
+) -> Vec<Conn> {
+    if !clients.has_subscriber(Notifications::REFRESH) {
+        return Vec::new();
     }
+    let header = Element::new("notify-replace")
+        .with("t", "cib_notify")
+        .with("subt", REFRESH_NOTIFY)
+        .with("cib_op", "cib_replace")
+        .with_number("cib_rc", 0)
+        .with_number("cib_change_section", sections.bits());
+    let body = format!("<cib-replace-generation>{}</cib-replace-generation>", generation(cib));
+    clients.notify_all(Notifications::REFRESH, &header.to_message_around(&body), out)
+}
 
-    /// Whether somebody listens who may not see all.
-    pub(crate) fn has_restricted_listeners(&self) -> bool {
-        let document = self.cib.document();
-        let mut listening = self.listeners(Notice::Diff).into_iter();
-        listening.any(|(_, user)| cib::acl::needed(document, &user))
-    }
-
-    /// Who listens, with the names of their users.
-    fn listeners(&self, notice: Notice) -> Vec<(Conn, String)> {
-        let wanting = self.sessions.iter().filter(|(_, session)| session.wants(notice));
-        let named = wanting.filter_map(|(conn, _)| {
-            self.clients.get(*conn).map(|client| (*conn, client.user.clone()))
-        });
-        named.collect()
-    }
-
-    /// Tells all who listen of a change: as it is those who may see
-    /// all of it, others the part that they may see, in the words that `part`
-    /// finds for the patchset.
-    pub(crate) fn notify_each(
-        &mut self,
-        notice: Notice,
-        text: &str,
-        before: &Document,
-        part: impl Fn(&Document) -> String,
-    ) {
-        let after = self.cib.document().snapshot();
-        // Many clients are often of few users.
-        let mut known: Vec<(String, Option<String>)> = Vec::new();
-        for (conn, user) in self.listeners(notice) {
-            if !known.iter().any(|(name, _)| *name == user) {
-                let groups = self.users.groups(&user);
-                let listener = Listener { user: &user, groups: &groups, after: &after };
-                let told = match listener.patch(before) {
-                    ReadablePatch::Whole => Some(text.to_owned()),
-                    ReadablePatch::Part(patch) => Some(part(&patch)),
-                    ReadablePatch::Nothing => None,
-                };
-                known.push((user.clone(), told));
-            }
-            let told = known.iter().find(|(name, _)| *name == user);
-            let Some((_, Some(told))) = told else { continue };
-            if self.remote.has_session(conn) {
-                self.notify_remote(conn, told);
-                continue;
-            }
-            match self.clients.event(messaging::ipc::Flags::NONE, told.as_bytes()) {
-                Ok(frame) => self.out.push(Output::Frame { conn, frame }),
-                Err(why) => {
-                    self.log(Level::Warning, format!("Could not notify a client: {why}"));
-                }
-            }
-        }
-    }
+/// A `<generation_tuple>` with the attributes of the `cib` element.
+fn generation(cib: &Document) -> String {
+    Element::new("generation_tuple").with_attrs_of(cib.root()).to_message()
 }

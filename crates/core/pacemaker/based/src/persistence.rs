@@ -1,434 +1,385 @@
-//! The CIB on disk: the store is told of each change of the configuration, the
-//! client whose change it was is answered when it is durable, and while the disk
-//! is not well nobody here begins another one.
+//! Saves configuration changes, and makes clients wait for the disk.
 //!
-//! What is on disk never decides what is in force: changes are performed and told
-//! in the group's order, whatever the disk does.
+//! A client's reply is held until its change is durable. While the disk is failing, local clients
+//! cannot start new configuration changes.
+//!
+//! The disk never decides what is in effect. Once a change has been broadcast, it is executed and
+//! subscribers are notified in delivery order, whatever the disk does.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::path::Path;
 
-use cib::{Call, Cib, Operation, Outcome};
-use cib_store::{Change, Durability, Fault, Input, Output as Wanted, Started, Store};
+use cib::{Cib, Operation, Outcome};
+use cib_store::{BaseText, Change, Durability, Fault, Store};
 use ha_xml::{Document, Form};
-use sansio::edge::{self, Conn, FilesId, Level, Output};
+use pcmk_types::codes::{ExitCode, LegacyCode};
+use sansio::edge::{Conn, FilesId, Input, Level};
 use sansio::{Core, Mono, Now, mutant};
 use schema::Version;
 
-use crate::config::Config;
-use crate::daemon::execute::{Done, is_about_status};
-use crate::daemon::exit;
+use crate::clients::{ClientRequest, Clients};
+use crate::config::{Config, Files};
+use crate::local_cib::LocalCib;
+use crate::outbox::{Outbox, Output};
+use crate::reply::{Reply, Timing};
 use crate::request::Request;
-use crate::stamp::stamp;
-use crate::{Based, level};
+use crate::{level, rc};
 
-/// `cib_rc` of all operations on a CIB that the schema refuses.
-const SCHEMA_VALIDATION: i32 = -203;
-/// The exit status after which pacemakerd does not respawn the daemon.
-const STAY_DOWN: u8 = 100;
 const EIO: i32 = 5;
 
-/// Where the CIB's files are, and what is done with them.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Files {
-    /// The folder as messages name it.
-    pub folder: String,
-    /// Whether anything is written there.
-    pub writes: bool,
-    /// Whether a status that stands in the file is kept.
-    pub keep_status: bool,
-    /// From the operating system's generator, new for each life.
-    pub random: [u8; 16],
+/// The store, and the requests and replies that wait for it.
+pub(crate) struct Persistence {
+    store: Store,
+    /// Whether the daemon was started with disk writes enabled.
+    writes: bool,
+    /// Whether the daemon has adopted the CIB from disk.
+    is_loaded: bool,
+    /// The number of the last change that was on disk at startup.
+    loaded_change: u64,
+    /// The number of the last change that is durable.
+    durable_change: u64,
+    /// The CIB as of `durable_change`, while there are later changes. `None` if it is unknown.
+    durable_cib: Option<Document>,
+    /// The state that the store last reported.
+    durability: Durability,
+    /// Set if the store had to disable writes at startup, for example on a read-only file system.
+    startup_fault: Option<Fault>,
+    /// In the order of their changes.
+    held: VecDeque<HeldReply>,
+    /// The requests that wait for a test write, by its ID. The store's rate limit and its timeout
+    /// bound their number.
+    parked: BTreeMap<FilesId, ClientRequest>,
+    /// The daemon exits with this status once the store has written everything.
+    exit_code: Option<ExitCode>,
 }
 
-impl Files {
-    /// In a folder, written.
-    pub fn written(folder: &Path, random: [u8; 16]) -> Self {
-        Self { folder: folder.display().to_string(), writes: true, keep_status: false, random }
-    }
-}
-
-/// An answer that waits for the disk.
-#[derive(Clone, Debug)]
-struct Held {
+/// A reply that waits for the disk.
+struct HeldReply {
     /// The change that must be durable first.
     change: u64,
     conn: Conn,
     request: Request,
-    done: Done,
+    reply: Reply,
 }
 
-/// A request that waits for a test write before any node executes it.
-#[derive(Clone, Debug)]
-struct Parked {
-    conn: Conn,
-    request: Request,
-    operation: Operation,
+/// An output of the store that the daemon must act on.
+pub(crate) enum StoreEvent {
+    /// The CIB has been read from disk. The daemon validates it and calls
+    /// [`Persistence::on_validated`].
+    Loaded(Document),
+    /// The test write for a parked request has succeeded, so the request can proceed.
+    Released(ClientRequest),
 }
 
-/// The store with what waits for it.
-#[derive(Clone, Debug)]
-pub(crate) struct Disk {
-    store: Store,
-    /// The CIB is there.
-    pub(crate) started: bool,
-    /// Changes up to here are durable.
-    durable: u64,
-    /// What the store has said last.
-    state: Durability,
-    /// The CIB that is on disk, while later changes are not. None if that is not known.
-    on_disk: Option<Document>,
-    /// The number of the last change that was found on disk at the start.
-    first: u64,
-    /// Set if the store had to give up at the start, for example on a read-only file system.
-    unwritable: Option<Fault>,
-    writes: bool,
-    /// In the order of their changes.
-    held: VecDeque<Held>,
-    /// By the ID of their test write. The store's rate limit and its deadline bound their number.
-    parked: BTreeMap<FilesId, Parked>,
-    /// The daemon ends with this status when all is written.
-    ending: Option<u8>,
-}
-
-impl Disk {
+impl Persistence {
+    /// The store requests its files immediately; see [`Persistence::poll_event`].
     pub(crate) fn new(config: &Config) -> Self {
-        let empty = level::of_new_cib(config.newest_schema, config.feature_limit);
-        let newest = if empty.has_schema_4_0() { Version::V4_0 } else { Version::V3_10 };
-        let empty = Cib::empty(empty, config.newest_schema.min(newest), 0);
-        let Files { folder, writes, keep_status, random } = config.files.clone();
-        let nothing = empty.document().to_text(Form::UNFORMATTED);
-        let store = Store::new(cib_store::Config { folder, writes, keep_status, nothing, random });
-        let state = store.durability();
-        Self {
-            store,
-            started: false,
-            durable: 0,
-            state,
-            on_disk: None,
-            first: 0,
-            unwritable: None,
+        let feature_set = level::of_new_cib(config.newest_schema, config.feature_limit);
+        let newest = if feature_set.has_schema_4_0() { Version::V4_0 } else { Version::V3_10 };
+        let empty_cib = Cib::empty(feature_set, config.newest_schema.min(newest), 0);
+        let Files { folder: directory, writes, keep_status, random } = config.files.clone();
+        let store = Store::new(cib_store::Config {
+            folder: directory,
             writes,
+            keep_status,
+            nothing: empty_cib.document().to_text(Form::UNFORMATTED),
+            random,
+        });
+        Self {
+            durability: store.durability(),
+            store,
+            writes,
+            is_loaded: false,
+            loaded_change: 0,
+            durable_change: 0,
+            durable_cib: None,
+            startup_fault: None,
             held: VecDeque::new(),
             parked: BTreeMap::new(),
-            ending: None,
+            exit_code: None,
         }
+    }
+
+    pub(crate) fn is_loaded(&self) -> bool {
+        self.is_loaded
+    }
+
+    /// Consumes an input that belongs to the store, and returns any other.
+    pub(crate) fn take_input(
+        &mut self,
+        now: Now,
+        input: Input<BaseText>,
+    ) -> Option<Input<BaseText>> {
+        let input = match input {
+            Input::FilesDone { id, outcome } => cib_store::Input::Files { id, outcome },
+            Input::JobDone { id, outcome } => cib_store::Input::BaseMade { id, base: outcome },
+            Input::JobFailed { id, why } => cib_store::Input::BaseFailed { id, why },
+            other => return Some(other),
+        };
+        self.store.handle(now, input);
+        None
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
         self.store.poll_timeout()
     }
 
-    /// Nobody is there any more to be answered.
-    pub(crate) fn forget(&mut self, conn: Conn) {
+    pub(crate) fn handle_timeout(&mut self, now: Now) {
+        self.store.handle_timeout(now);
+    }
+
+    /// Handles the store's outputs, up to the next one that the daemon must act on. The daemon
+    /// calls this until it returns `None` after each call that passes something to the store.
+    pub(crate) fn poll_event(
+        &mut self,
+        clients: &mut Clients,
+        out: &mut Outbox,
+    ) -> Option<StoreEvent> {
+        use cib_store::Output as StoreOutput;
+        loop {
+            match self.store.poll_output()? {
+                StoreOutput::Files { id, lane, steps } => {
+                    out.push(Output::Files { id, lane, steps });
+                }
+                StoreOutput::MakeBase { id, job } => out.push(Output::Job { id, job }),
+                StoreOutput::Log { level, text } => out.log(level, text),
+                StoreOutput::Started(started) => return Some(StoreEvent::Loaded(started.cib)),
+                StoreOutput::Refused(reason) => {
+                    out.log(Level::Error, reason);
+                    out.log(Level::Critical, "Cannot start CIB... terminating");
+                    out.push(Output::Exit { code: ExitCode::NOINPUT.status() });
+                }
+                StoreOutput::Durable(change) => self.on_durable(change, clients, out),
+                StoreOutput::NotDurable(fault) => self.fail_held(&fault, clients, out),
+                StoreOutput::Checked { id, fault } => match (self.parked.remove(&id), fault) {
+                    (Some(parked), None) => return Some(StoreEvent::Released(parked)),
+                    (Some(parked), Some(fault)) => refuse_parked(&parked, &fault, clients, out),
+                    (None, _) => {}
+                },
+                StoreOutput::State(durability) => self.set_durability(durability, clients, out),
+                StoreOutput::Stopped => {
+                    out.push(Output::Exit { code: self.exit_code.map_or(0, ExitCode::status) });
+                }
+            }
+        }
+    }
+
+    /// Passes on whether the loaded CIB is valid. The store writes nothing before this.
+    pub(crate) fn on_validated(&mut self, now: Now, valid: bool) {
+        self.is_loaded = true;
+        self.loaded_change = self.store.last_change();
+        self.durable_change = self.loaded_change;
+        self.store.handle(now, cib_store::Input::Judged { valid });
+    }
+
+    /// Passes a configuration change to the store.
+    pub(crate) fn save(&mut self, now: Now, change: Change) {
+        if self.durable_change == self.store.last_change() {
+            self.durable_cib = Some(change.before.snapshot());
+        }
+        self.store.change(now, change);
+    }
+
+    /// Makes the daemon exit once everything is on disk. The first exit status wins.
+    pub(crate) fn exit_when_saved(&mut self, now: Now, code: ExitCode) {
+        if self.exit_code.is_none() {
+            self.exit_code = Some(code);
+            self.store.handle(now, cib_store::Input::Stop);
+        }
+    }
+
+    /// Drops the replies and requests of a client that has disconnected.
+    pub(crate) fn remove_client(&mut self, conn: Conn) {
         self.held.retain(|held| held.conn != conn);
         self.parked.retain(|_, parked| parked.conn != conn);
     }
 
-    fn fault(&self) -> Option<&Fault> {
-        match &self.state {
-            Durability::Waiting(fault) => Some(fault),
-            Durability::Durable => None,
-            Durability::Off(_) => self.unwritable.as_ref(),
-        }
-    }
-
-    fn set_state(&mut self, state: Durability) {
-        // After the start, writes are only switched off to protect a file that was edited by hand.
-        // That disk is writable, and changes are accepted as upstream accepts them [STO-9].
-        if let Durability::Off(why) = &state
-            && self.writes
-            && self.store.last_change() == self.first
-        {
-            self.unwritable = Some(Fault { why: why.clone(), errno: EIO });
-        }
-        self.state = state;
-    }
-}
-
-impl Based {
-    pub(crate) fn disk_input(&mut self, now: Now, input: Input) {
-        self.disk.store.handle(now, input);
-        self.drain_disk(now);
-    }
-
-    /// Whether a deadline of the store's was due.
-    pub(crate) fn disk_timeout(&mut self, now: Now) -> bool {
-        let is_due = self.disk.poll_timeout().is_some_and(|due| due <= now.mono);
-        if is_due {
-            self.disk.store.handle_timeout(now);
-            self.drain_disk(now);
-        }
-        is_due
-    }
-
-    /// Does what the store wants.
-    pub(crate) fn drain_disk(&mut self, now: Now) {
-        while let Some(wanted) = self.disk.store.poll_output() {
-            match wanted {
-                Wanted::Files { id, lane, steps } => {
-                    self.out.push(Output::Files { id, lane, steps });
-                }
-                Wanted::MakeBase { id, job } => self.out.push(Output::Job { id, job }),
-                Wanted::Started(started) => self.take_up(now, *started),
-                Wanted::Refused(why) => {
-                    self.log(Level::Error, why);
-                    self.log(Level::Critical, "Cannot start CIB... terminating".into());
-                    self.out.push(Output::Exit { code: exit::NO_INPUT });
-                }
-                Wanted::Durable(change) => {
-                    self.disk.durable = change;
-                    self.disk.on_disk = None;
-                    self.answer_durable();
-                }
-                Wanted::NotDurable(fault) => self.fail_held(&fault),
-                Wanted::Checked { id, fault } => self.checked(now, id, fault.as_ref()),
-                Wanted::State(state) => {
-                    self.disk.set_state(state);
-                    self.refuse_parked();
-                }
-                Wanted::Log { level, text } => self.log(level, text),
-                Wanted::Stopped => {
-                    let code = self.disk.ending.unwrap_or(0);
-                    self.out.push(Output::Exit { code });
-                }
-            }
-        }
-    }
-
-    /// The files are read: the CIB is judged, and the daemon begins.
-    fn take_up(&mut self, now: Now, started: Started) {
-        let mut cib = Cib::new(started.cib);
-        if let Some(why) = cib::too_new(cib.document().root()) {
-            // The store writes nothing before it has a verdict.
-            let advice = "Its files are unchanged. Install a newer release on this node";
-            self.log(Level::Critical, format!("{why}. {advice}"));
-            return self.out.push(Output::Exit { code: STAY_DOWN });
-        }
-        let newest = cib::usable_schema(self.newest_schema, cib.document().root());
-        let refusal = cib.validate(newest).err();
-        let valid = refusal.is_none();
-        if let Some(reason) = refusal.and_then(|outcome| outcome.reason) {
-            self.log(Level::Error, format!("CIB does not validate: {reason}"));
-        }
-        cib.index_ids(self.seed);
-        self.cib = cib;
-        self.unusable = (!valid).then_some(SCHEMA_VALIDATION);
-        self.disk.started = true;
-        self.disk.durable = self.disk.store.last_change();
-        self.disk.first = self.disk.durable;
-        self.disk.store.handle(now, Input::Judged { valid });
-        self.start();
-    }
-
-    /// The configuration has changed from `before`.
-    pub(crate) fn configuration_changed(
-        &mut self,
+    /// [BASED-18] While the disk is failing, refuses a client's request that would change the
+    /// configuration, before any other node receives it.
+    pub(crate) fn refuse_if_unwritable(
+        &self,
         now: Now,
-        before: Document,
-        patch: Option<Document>,
-    ) {
-        let after = self.cib.document().snapshot();
-        if self.disk.durable == self.disk.store.last_change() {
-            self.disk.on_disk = Some(before.snapshot());
+        call: &ClientRequest,
+        local_name: &str,
+        cib: &LocalCib,
+        clients: &Clients,
+        out: &mut Outbox,
+    ) -> Result<(), LegacyCode> {
+        let ClientRequest { conn, request, operation } = call;
+        let Some(fault) = self.fault() else { return Ok(()) };
+        if !operation.modifies()
+            || request.is_for_other_node(local_name)
+            || is_exempt_daemon(*conn, clients) && !mutant::active("BASED-19/weaken")
+            || mutant::active("BASED-18/remove")
+        {
+            return Ok(());
         }
-        self.disk.store.change(now, Change { before, after, patch });
-        self.drain_disk(now);
-    }
-
-    /// [BASED-16] The answer to a client whose change is not durable yet waits
-    /// for that; any other goes at once, as do those to the cluster's daemons
-    /// [BASED-19].
-    pub(crate) fn answer_when_safe(&mut self, now: Now, conn: Conn, request: &Request, done: Done) {
-        let change = self.disk.store.last_change();
-        let waits = done.stored && change > self.disk.durable && !self.is_daemon(conn);
-        let impatient = mutant::active("BASED-16/remove")
-            // As if the first answer of the disk were about all that waits.
-            || mutant::active("BASED-16/weaken") && !self.disk.held.is_empty();
-        if !waits || impatient {
-            return self.answer(conn, request, &done);
+        // Executing the request on a copy makes the result independent of the request's form.
+        let trusts_form =
+            mutant::active("BASED-18/weaken") && request.attr("cib_section").is_none();
+        if trusts_form || configuration_change(now, request, *operation, cib).is_none() {
+            return Ok(());
         }
-        if done.unchanged {
-            if self.is_satisfied_on_disk(now, request) {
-                return self.answer(conn, request, &done);
-            }
-            if let Some(errno) = self.disk.fault().map(|fault| fault.errno) {
-                return self.refuse(conn, request, -errno);
-            }
-        }
-        self.disk.held.push_back(Held { change, conn, request: request.clone(), done });
-    }
-
-    /// Whether a request that changed nothing would not change the configuration on disk either.
-    /// Its answer then does not depend on the changes that are waiting for the disk.
-    fn is_satisfied_on_disk(&self, now: Now, request: &Request) -> bool {
-        let (Some(on_disk), Some(operation)) = (&self.disk.on_disk, request.operation()) else {
-            return false;
-        };
-        let outcome = self.try_on(Cib::new(on_disk.snapshot()), now, request, operation);
-        outcome.is_ok() && !(outcome.changed && outcome.configuration_changed)
-    }
-
-    fn answer_durable(&mut self) {
-        let durable = self.disk.durable;
-        while let Some(held) = self.disk.held.pop_front_if(|held| held.change <= durable) {
-            self.answer(held.conn, &held.request, &held.done);
-        }
-    }
-
-    /// Answers the clients whose changes took effect before the disk failed.
-    fn fail_held(&mut self, fault: &Fault) {
-        let held = std::mem::take(&mut self.disk.held);
-        if !held.is_empty() {
-            let text = format!(
-                "Returning an error for {} configuration change(s) that took effect but could not \
-                 be saved on this node. They will be saved when the disk is writable again",
-                held.len()
-            );
-            self.log(Level::Warning, text);
-        }
-        for held in held {
-            self.refuse(held.conn, &held.request, -fault.errno);
-        }
+        out.log(Level::Notice, refusal_text(request, fault));
+        Err(rc::from_errno(fault.errno))
     }
 
     /// [BASED-23] Delays a client's configuration change until a test write has shown that the
     /// disk can take it. Returns whether the request was delayed.
-    pub(crate) fn park_for_check(
+    pub(crate) fn park_for_test_write(
         &mut self,
         now: Now,
-        conn: Conn,
-        request: &Request,
-        operation: Operation,
+        call: &ClientRequest,
+        local_name: &str,
+        cib: &LocalCib,
+        clients: &Clients,
     ) -> bool {
+        let ClientRequest { conn, request, operation } = call;
+        debug_assert!(
+            self.parked.values().all(|parked| parked.conn != *conn),
+            "a client's request would overtake its previous one"
+        );
         let is_exempt = !operation.modifies()
-            || is_about_status(request)
-            || self.is_for_another_node(request)
-            || self.is_daemon(conn);
-        if is_exempt || !self.disk.store.wants_check(now) {
+            || request.is_for_status()
+            || request.is_for_other_node(local_name)
+            || is_exempt_daemon(*conn, clients);
+        if is_exempt || !self.store.wants_check(now) {
             return false;
         }
-        let Some(outcome) = self.configuration_change(now, request, operation) else {
+        let Some(outcome) = configuration_change(now, request, *operation, cib) else {
             return false;
         };
         let len = outcome.patch.map_or(0, |patch| patch.to_text(Form::UNFORMATTED).len());
-        let Some(id) = self.disk.store.check(now, len) else { return false };
-        self.disk.parked.insert(id, Parked { conn, request: request.clone(), operation });
-        self.drain_disk(now);
+        let Some(id) = self.store.check(now, len) else { return false };
+        self.parked.insert(id, call.clone());
         true
     }
 
-    /// Lets a connection's delayed request proceed, so that the client's next request cannot
-    /// overtake it.
-    pub(crate) fn release_parked(&mut self, now: Now, conn: Conn) {
-        let found = self.disk.parked.iter().find(|(_, parked)| parked.conn == conn);
-        if let Some(id) = found.map(|(id, _)| *id) {
-            self.checked(now, id, None);
-        }
+    /// Takes a connection's parked request without waiting for its test write any longer.
+    pub(crate) fn take_parked(&mut self, conn: Conn) -> Option<ClientRequest> {
+        let (&id, _) = self.parked.iter().find(|(_, parked)| parked.conn == conn)?;
+        self.parked.remove(&id)
     }
 
-    fn checked(&mut self, now: Now, id: FilesId, fault: Option<&Fault>) {
-        let Some(Parked { conn, request, operation }) = self.disk.parked.remove(&id) else {
-            return;
-        };
-        match fault {
-            Some(fault) => self.refuse_unwritable(conn, &request, fault),
-            None => self.dispatch(now, conn, &request, operation),
-        }
-    }
-
-    /// Refuses all delayed requests if the disk has failed or stopped responding.
-    fn refuse_parked(&mut self) {
-        let Some(fault) = self.disk.fault().cloned() else { return };
-        for parked in std::mem::take(&mut self.disk.parked).into_values() {
-            self.refuse_unwritable(parked.conn, &parked.request, &fault);
-        }
-    }
-
-    fn refuse_unwritable(&mut self, conn: Conn, request: &Request, fault: &Fault) {
-        self.log(Level::Error, refusal(request, fault));
-        self.refuse(conn, request, -fault.errno);
-    }
-
-    fn is_for_another_node(&self, request: &Request) -> bool {
-        request.host().is_some_and(|host| !host.eq_ignore_ascii_case(&self.own))
-    }
-
-    /// [BASED-19] Who keeps the cluster going does not depend on this node's disk.
-    fn is_daemon(&self, conn: Conn) -> bool {
-        let is_daemon = self.sessions.get(&conn).is_some_and(|session| session.daemon);
-        is_daemon && !mutant::active("BASED-19/remove")
-    }
-
-    /// [BASED-18] While the disk is not well, whatever a client of ours asks for
-    /// that would change the configuration is refused before anybody else hears
-    /// of it. What it would do is found out on a copy, so that it does not depend
-    /// on how it is phrased.
-    pub(crate) fn refused_for_the_disk(
+    /// [BASED-16] Holds a reply that depends on a change that is not durable yet. Otherwise returns
+    /// the reply to send immediately.
+    #[must_use]
+    pub(crate) fn hold_until_durable(
         &mut self,
         now: Now,
         conn: Conn,
         request: &Request,
-        operation: Operation,
-    ) -> Option<i32> {
-        let fault = self.disk.fault()?;
-        if !operation.modifies()
-            || self.is_for_another_node(request)
-            || self.is_daemon(conn) && !mutant::active("BASED-19/weaken")
-            || mutant::active("BASED-18/remove")
+        reply: Reply,
+        cib: &LocalCib,
+        clients: &Clients,
+    ) -> Option<Reply> {
+        let change = self.store.last_change();
+        let must_wait = matches!(reply.timing(), Timing::AfterSave | Timing::AfterEarlierSaves)
+            && change > self.durable_change
+            && !is_exempt_daemon(conn, clients);
+        let skips_wait = mutant::active("BASED-16/remove")
+            // This assumes that the sync in flight also covers the changes that followed it.
+            || mutant::active("BASED-16/weaken") && !self.held.is_empty();
+        if !must_wait || skips_wait {
+            return Some(reply);
+        }
+        if reply.timing() == Timing::AfterEarlierSaves {
+            if self.is_satisfied_on_disk(now, request, cib) {
+                return Some(reply);
+            }
+            if let Some(fault) = self.fault() {
+                return Some(Reply::new(rc::from_errno(fault.errno)));
+            }
+        }
+        debug_assert!(self.held.back().is_none_or(|last| last.change <= change));
+        self.held.push_back(HeldReply { change, conn, request: request.clone(), reply });
+        None
+    }
+
+    /// Whether a request that changed nothing would not change the configuration on disk either.
+    /// Its reply then does not depend on the changes that are waiting for the disk.
+    fn is_satisfied_on_disk(&self, now: Now, request: &Request, cib: &LocalCib) -> bool {
+        let (Some(durable_cib), Some(operation)) = (&self.durable_cib, request.operation()) else {
+            return false;
+        };
+        let mut copy = Cib::new(durable_cib.snapshot());
+        let outcome = cib.simulate(&mut copy, now, request, operation, request.data());
+        outcome.is_ok() && !(outcome.changed && outcome.configuration_changed)
+    }
+
+    fn on_durable(&mut self, change: u64, clients: &mut Clients, out: &mut Outbox) {
+        debug_assert!(self.durable_change < change && change <= self.store.last_change());
+        self.durable_change = change;
+        self.durable_cib = None;
+        while let Some(held) = self.held.pop_front_if(|held| held.change <= change) {
+            clients.reply(held.conn, &held.request, &held.reply, out);
+        }
+    }
+
+    /// Returns the disk's error to the clients whose changes took effect before it failed.
+    fn fail_held(&mut self, fault: &Fault, clients: &mut Clients, out: &mut Outbox) {
+        if !self.held.is_empty() {
+            let text = format!(
+                "Returning an error for {} configuration change(s) that took effect but could not \
+                 be saved on this node. They will be saved when the disk is writable again",
+                self.held.len()
+            );
+            out.log(Level::Warning, text);
+        }
+        for held in self.held.drain(..) {
+            clients.refuse(held.conn, &held.request, rc::from_errno(fault.errno), out);
+        }
+    }
+
+    /// Records the store's state. If the disk has failed, all parked requests are refused.
+    fn set_durability(&mut self, durability: Durability, clients: &mut Clients, out: &mut Outbox) {
+        // After startup, writes are only disabled to protect a file that was edited by hand. That
+        // disk is writable, and changes are accepted as upstream accepts them [STO-9].
+        if let Durability::Off(reason) = &durability
+            && self.writes
+            && self.store.last_change() == self.loaded_change
         {
-            return None;
+            self.startup_fault = Some(Fault { why: reason.clone(), errno: EIO });
         }
-        let (errno, text) = (fault.errno, refusal(request, fault));
-        let by_phrase = mutant::active("BASED-18/weaken") && request.attr("cib_section").is_none();
-        if by_phrase || self.configuration_change(now, request, operation).is_none() {
-            return None;
+        self.durability = durability;
+        let Some(fault) = self.fault().cloned() else { return };
+        for parked in std::mem::take(&mut self.parked).into_values() {
+            refuse_parked(&parked, &fault, clients, out);
         }
-        self.log(Level::Notice, text);
-        Some(-errno)
     }
 
-    /// What a request would do, if it would change what belongs on disk.
-    fn configuration_change(
-        &self,
-        now: Now,
-        request: &Request,
-        operation: Operation,
-    ) -> Option<Outcome> {
-        let outcome = self.try_on(self.cib.clone(), now, request, operation);
-        (outcome.is_ok() && outcome.changed && outcome.configuration_changed).then_some(outcome)
-    }
-
-    fn try_on(&self, mut copy: Cib, now: Now, request: &Request, operation: Operation) -> Outcome {
-        let stamp = stamp(now);
-        let groups = self.groups(request.attr("cib_user"));
-        let call = self.call(request, operation, request.data(), &stamp);
-        copy.perform(&Call { groups: &groups, ..call })
-    }
-
-    /// Ends the process when everything is on disk.
-    pub(crate) fn exit_when_written(&mut self, now: Now, code: u8) {
-        if self.disk.ending.is_some() {
-            return;
+    /// The reason why clients cannot change the configuration, if there is one.
+    fn fault(&self) -> Option<&Fault> {
+        match &self.durability {
+            Durability::Waiting(fault) => Some(fault),
+            Durability::Durable => None,
+            Durability::Off(_) => self.startup_fault.as_ref(),
         }
-        self.disk.ending = Some(code);
-        self.disk_input(now, Input::Stop);
     }
 }
 
-fn refusal(request: &Request, fault: &Fault) -> String {
+/// [BASED-19] Cluster daemons never wait for the disk and are never refused because of it. A
+/// controller would take its node out of the cluster if its updates failed or got no reply.
+fn is_exempt_daemon(conn: Conn, clients: &Clients) -> bool {
+    clients.is_daemon(conn) && !mutant::active("BASED-19/remove")
+}
+
+/// Simulates a request, and returns its outcome if it would change what is stored on disk.
+fn configuration_change(
+    now: Now,
+    request: &Request,
+    operation: Operation,
+    cib: &LocalCib,
+) -> Option<Outcome> {
+    let outcome = cib.simulate(&mut cib.get().clone(), now, request, operation, request.data());
+    (outcome.is_ok() && outcome.changed && outcome.configuration_changed).then_some(outcome)
+}
+
+fn refuse_parked(parked: &ClientRequest, fault: &Fault, clients: &mut Clients, out: &mut Outbox) {
+    out.log(Level::Error, refusal_text(&parked.request, fault));
+    clients.refuse(parked.conn, &parked.request, rc::from_errno(fault.errno), out);
+}
+
+fn refusal_text(request: &Request, fault: &Fault) -> String {
     let client = request.attr("cib_clientname").unwrap_or("a client");
-    format!("{} request from {client} was refused: {}", request.name(), fault.why)
-}
-
-/// What the driver brings back from the disk, if it is that.
-pub(crate) fn of_disk(
-    input: edge::Input<cib_store::BaseText>,
-) -> Result<Input, edge::Input<cib_store::BaseText>> {
-    Ok(match input {
-        edge::Input::FilesDone { id, outcome } => Input::Files { id, outcome },
-        edge::Input::JobDone { id, outcome } => Input::BaseMade { id, base: outcome },
-        edge::Input::JobFailed { id, why } => Input::BaseFailed { id, why },
-        other => return Err(other),
-    })
+    format!("{} request from {client} was refused: {}", request.operation_name(), fault.why)
 }

@@ -4,7 +4,7 @@ use cib_store::BaseText;
 use sansio::edge::{self, Channel, Frame, Input, Output};
 use sansio::{Elided, Record, RecordError, Recorded, Secrets};
 
-use crate::Based;
+use crate::daemon::Based;
 use crate::remote::Message;
 
 /// The driver numbers accepted connections from here.
@@ -12,7 +12,8 @@ const FIRST_ACCEPTED: u64 = 1 << 32;
 
 impl Recorded for Based {
     fn redact(input: &Input<BaseText>, secrets: &mut Secrets) -> Record {
-        // Local clients send on the request channel, so an accepted connection's event is remote.
+        // Local clients send on the request channel, so a frame on the event channel of an accepted
+        // connection is from a remote client.
         if let Input::Frame { conn, frame } = input
             && conn.0 >= FIRST_ACCEPTED
             && frame.channel == Channel::Event
@@ -38,8 +39,8 @@ impl Recorded for Based {
         edge::restore(kind, body, |base| BaseText::decode(base).map_err(RecordError::Malformed))
     }
 
-    /// A job's CIB is too large to format on the event loop. Replies and notifications show it.
-    /// A login check has the password, and even a digest of that could be guessed.
+    /// A job's CIB is too large to format on the event loop, and replies and notifications show it
+    /// anyway. A login check contains the password, and even a digest of that could be cracked.
     fn summarize(&self, output: &Self::Output) -> Option<String> {
         match output {
             Output::Job { id, .. } => Some(format!("{id:?}")),

@@ -1,14 +1,14 @@
-//! A message as it came from a client or a peer.
+//! A message from a client or a peer, and the binding of a client's request to its identity.
 
+use cib::{CallOptions, Operation};
 use ha_xml::{Document, EditError, Form, NodeRef, ParseError, ParseOptions};
+use messaging::ipc::Client;
 use pcmk_types::boolean::is_true;
 use sansio::mutant;
 
-use cib::{CallOptions, Operation};
-
-/// Attributes that only peers say to each other: from a client they would make
-/// our peers believe something of us.
-const OF_PEERS: [&str; 9] = [
+/// [BASED-6] The attributes that only peers may send. A client could otherwise make its request
+/// look like a reply or an update from this node.
+const PEER_ATTRIBUTES: [&str; 9] = [
     "src",
     "cib_isreplyto",
     "cib_delegated_from",
@@ -21,7 +21,7 @@ const OF_PEERS: [&str; 9] = [
 ];
 
 /// The attributes that a remote client may set in a request.
-const OF_REMOTE_CLIENTS: [&str; 6] = [
+const REMOTE_CLIENT_ATTRIBUTES: [&str; 6] = [
     "cib_op",
     "cib_callid",
     "cib_callopt",
@@ -30,53 +30,74 @@ const OF_REMOTE_CLIENTS: [&str; 6] = [
     "cib_notify_activate",
 ];
 
-/// Elements of messages are nested as deep as the CIB in them, and a little more.
-const DEPTH_MAX: u32 = 256;
+/// A message is nested a little deeper than the CIB that it contains.
+const MAX_DEPTH: u32 = 256;
 
-/// A message.
+/// A message from a client or a peer. Replies from peers have the same form as requests.
 #[derive(Clone, Debug)]
-pub struct Request {
+pub(crate) struct Request {
     doc: Document,
 }
 
+/// Why a client's request could not be bound to its user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum BindError {
+    #[error("the request has no room for its user")]
+    NoRoomForUser,
+    #[error("an upstream peer could read another user from the request")]
+    AmbiguousUser,
+}
+
 impl Request {
-    /// Reads a text.
+    /// Parses a message.
     ///
     /// # Errors
-    /// It is not XML, or beyond the bounds of a message.
-    pub fn parse(text: &[u8]) -> Result<Self, ParseError> {
-        let options = ParseOptions { max_depth: DEPTH_MAX, ..ParseOptions::default() };
+    /// The text is not XML, or exceeds the limits of a message.
+    pub(crate) fn parse(text: &[u8]) -> Result<Self, ParseError> {
+        let options = ParseOptions { max_depth: MAX_DEPTH, ..ParseOptions::default() };
         Ok(Self { doc: Document::parse_with(text, options)? })
     }
 
-    /// The message's element.
-    pub fn root(&self) -> NodeRef<'_> {
+    pub(crate) fn root(&self) -> NodeRef<'_> {
         self.doc.root()
     }
 
-    /// An attribute of the message.
-    pub fn attr(&self, name: &str) -> Option<&str> {
+    pub(crate) fn attr(&self, name: &str) -> Option<&str> {
         self.doc.root().attr(name)
     }
 
-    /// Sets an attribute; one that cannot be set is left as it is.
+    /// Sets an attribute, unless the element is at the XML limits.
     pub(crate) fn set(&mut self, name: &str, value: &str) {
         let root = self.doc.root().id();
-        // Names are ours and values come from messages: nothing can be wrong with
-        // them but a number of attributes that nobody sends in earnest.
+        // The names are constants and the values were valid XML already, so only the limits can
+        // make this fail. Callers that depend on an attribute check it afterwards.
         let _ = self.doc.set_attr(root, name, value);
     }
 
-    /// Takes away what no client may say.
-    pub(crate) fn drop_words_of_peers(&mut self) {
+    /// [BASED-6] Replaces everything that a local client claims about its identity.
+    pub(crate) fn bind_to_local_client(&mut self, client: &Client) -> Result<(), BindError> {
+        self.remove_peer_attributes();
+        self.set("cib_clientid", &client.id);
+        self.set("cib_clientname", client.name.as_deref().unwrap_or_default());
+        set_user(self, &client.user, client.privileged);
+        // A request at the XML limits has no room for the user, and would then be free of ACLs.
+        let user = self.user().ok_or(BindError::NoRoomForUser)?;
+        if !client.privileged || user != client.user {
+            self.bind_transaction_parts()?;
+        }
+        Ok(())
+    }
+
+    fn remove_peer_attributes(&mut self) {
         let root = self.doc.root().id();
-        for name in OF_PEERS {
+        for name in PEER_ATTRIBUTES {
             self.doc.remove_attr(root, name);
         }
     }
 
-    /// [BASED-27] Replaces all that a remote client claims about its user, node and identity.
-    /// Upstream's peers honour these fields in the parts of a transaction, so those are bound too.
+    /// [BASED-27] Replaces everything that a remote client claims about its user, node and
+    /// identity. Upstream's peers honour these fields in the parts of a transaction, so those are
+    /// bound too.
     pub(crate) fn bind_to_remote_client(
         &mut self,
         user: &str,
@@ -95,8 +116,10 @@ impl Request {
         ];
         for command in commands.into_iter().filter(|_| !mutant::active("BASED-27/remove")) {
             let names = self.doc.node(command).attrs().map(|attr| attr.name);
-            let unknown: Vec<String> =
-                names.filter(|name| !OF_REMOTE_CLIENTS.contains(name)).map(str::to_owned).collect();
+            let unknown: Vec<String> = names
+                .filter(|name| !REMOTE_CLIENT_ATTRIBUTES.contains(name))
+                .map(str::to_owned)
+                .collect();
             for name in unknown {
                 self.doc.remove_attr(command, &name);
             }
@@ -107,22 +130,28 @@ impl Request {
         Ok(())
     }
 
-    /// Makes the request's user that of each part of its transaction, where upstream's peers
-    /// would honour another. Returns false if they could still read another: libxml2 ignores the
-    /// namespace prefix of a name, and an element at the XML limits has no room for the user.
-    pub(crate) fn bind_parts(&mut self) -> bool {
-        let user = self.attr("cib_user").unwrap_or_default().to_owned();
+    /// Gives each part of a transaction the request's user, because upstream's peers honour a
+    /// part's own.
+    ///
+    /// # Errors
+    /// Those peers could still read another user: libxml2 ignores the namespace prefix of a name,
+    /// and an element at the XML limits has no room for the user.
+    pub(crate) fn bind_transaction_parts(&mut self) -> Result<(), BindError> {
+        let user = self.user().unwrap_or_default().to_owned();
         let parts = self.data().into_iter().flat_map(NodeRef::elements);
         let parts: Vec<_> = parts.filter(|part| part.is("cib_command")).map(NodeRef::id).collect();
-        !has_prefix(self.root(), ENVELOPE_DEPTH)
-            && parts.into_iter().all(|part| {
-                ["cib_user", "acl_target"]
-                    .iter()
-                    .all(|name| self.doc.set_attr(part, name, &user).is_ok())
-            })
+        if has_prefix(self.root(), ENVELOPE_DEPTH) {
+            return Err(BindError::AmbiguousUser);
+        }
+        for part in parts {
+            for name in ["cib_user", "acl_target"] {
+                self.doc.set_attr(part, name, &user).map_err(|_| BindError::AmbiguousUser)?;
+            }
+        }
+        Ok(())
     }
 
-    /// The same as nobody's in particular.
+    /// A copy without the client and call IDs, so that no client gets a reply to it.
     pub(crate) fn without_client(&self) -> Self {
         let mut request = self.clone();
         let root = request.doc.root().id();
@@ -132,51 +161,84 @@ impl Request {
         request
     }
 
-    /// What is asked, by its name.
-    pub fn name(&self) -> &str {
+    /// The value of `cib_op`. It also covers `register` and `cib_notify`, which are not operations
+    /// on the CIB.
+    pub(crate) fn operation_name(&self) -> &str {
         self.attr("cib_op").unwrap_or("")
     }
 
-    /// What is asked, if that is something.
-    pub fn operation(&self) -> Option<Operation> {
-        Operation::from_wire(self.name())
+    /// The operation, or `None` if it is unknown.
+    pub(crate) fn operation(&self) -> Option<Operation> {
+        Operation::from_wire(self.operation_name())
     }
 
-    /// The call's options.
-    pub fn options(&self) -> CallOptions {
-        options(self.attr("cib_callopt"))
+    pub(crate) fn options(&self) -> CallOptions {
+        parse_options(self.attr("cib_callopt"))
     }
 
-    /// The node that it is for, if it is for one.
-    pub fn host(&self) -> Option<&str> {
+    pub(crate) fn has(&self, option: CallOptions) -> bool {
+        self.options().contains(option)
+    }
+
+    /// The user whose ACLs apply.
+    pub(crate) fn user(&self) -> Option<&str> {
+        self.attr("cib_user")
+    }
+
+    /// The node that the request comes from. The receiving daemon sets it.
+    pub(crate) fn origin(&self) -> Option<&str> {
+        self.attr("src")
+    }
+
+    pub(crate) fn is_from(&self, node: &str) -> bool {
+        self.origin().is_some_and(|origin| origin.eq_ignore_ascii_case(node))
+    }
+
+    pub(crate) fn is_for_other_node(&self, local_name: &str) -> bool {
+        self.host().is_some_and(|host| !host.eq_ignore_ascii_case(local_name))
+    }
+
+    /// Whether the request names the status section.
+    pub(crate) fn is_for_status(&self) -> bool {
+        self.attr("cib_section").is_some_and(|section| section.eq_ignore_ascii_case("status"))
+    }
+
+    /// The node that the request is addressed to, if any.
+    pub(crate) fn host(&self) -> Option<&str> {
         self.attr("cib_host").filter(|host| !host.is_empty())
     }
 
-    /// Whether `cib_update` says that it is an outcome, not a wish.
-    pub fn is_update(&self) -> bool {
+    /// Whether `cib_update` marks this as a result that a peer has already computed, such as a full
+    /// sync, instead of a request.
+    pub(crate) fn is_global_update(&self) -> bool {
         self.attr("cib_update").is_some_and(is_true)
     }
 
     /// The first element of `cib_calldata`.
-    pub fn data(&self) -> Option<NodeRef<'_>> {
-        data(self.root())
+    pub(crate) fn data(&self) -> Option<NodeRef<'_>> {
+        call_data(self.root())
     }
 
-    /// As it is sent.
-    pub fn to_text(&self) -> String {
+    /// The patchset of a `cib_apply_diff`.
+    pub(crate) fn patchset(&self) -> Option<NodeRef<'_>> {
+        let wrapper = if self.is_global_update() { "cib_update_diff" } else { "cib_calldata" };
+        self.root().child(wrapper)?.elements().next()
+    }
+
+    pub(crate) fn to_text(&self) -> String {
         self.doc.to_text(Form::UNFORMATTED)
     }
 }
 
 /// The first element of a message's `cib_calldata`.
-pub(crate) fn data(message: NodeRef<'_>) -> Option<NodeRef<'_>> {
+pub(crate) fn call_data(message: NodeRef<'_>) -> Option<NodeRef<'_>> {
     message.child("cib_calldata").and_then(|wrapper| wrapper.elements().next())
 }
 
-/// `cib_callopt`: a number, perhaps with blanks; anything else is none.
-fn options(text: Option<&str>) -> CallOptions {
+/// Parses `cib_callopt`. An invalid number means no options.
+fn parse_options(text: Option<&str>) -> CallOptions {
     let number = text.and_then(|text| text.trim().parse::<i64>().ok());
-    CallOptions(number.and_then(|number| u32::try_from(number).ok()).unwrap_or(0))
+    CallOptions::from_bits_retain(number.and_then(|number| u32::try_from(number).ok()).unwrap_or(0))
 }
 
 /// The levels from a request down to the parts of its transaction.
@@ -189,11 +251,11 @@ fn has_prefix(element: NodeRef<'_>, depth: u32) -> bool {
         || (depth > 0 && element.elements().any(|child| has_prefix(child, depth - 1)))
 }
 
-/// Who acts, by `pcmk__update_acl_user` of the reference: root and the cluster's
-/// user may speak for others, everybody else is who the kernel says.
-pub(crate) fn set_user(request: &mut Request, peer: &str, privileged: bool) {
-    let wanted = request.attr("acl_target").or_else(|| request.attr("cib_user"));
-    let user = wanted.filter(|_| privileged).unwrap_or(peer).to_string();
+/// [BASED-6] Sets the user whose ACLs apply, as upstream's `pcmk__update_acl_user` does. Root and
+/// the cluster user may act as another user. For any other client, the socket's credentials decide.
+fn set_user(request: &mut Request, client_user: &str, privileged: bool) {
+    let requested = request.attr("acl_target").or_else(|| request.attr("cib_user"));
+    let user = requested.filter(|_| privileged).unwrap_or(client_user).to_string();
     request.set("acl_target", &user);
     request.set("cib_user", &user);
 }
@@ -211,17 +273,17 @@ mod tests {
         let text = r#"<cib_command t="cib" cib_op="cib_modify" cib_host="" cib_callopt="8">
             <cib_calldata><nodes/></cib_calldata></cib_command>"#;
         let request = request(text);
-        assert_eq!((request.name(), request.host()), ("cib_modify", None));
+        assert_eq!((request.operation_name(), request.host()), ("cib_modify", None));
         assert_eq!(request.data().map(NodeRef::name), Some("nodes"));
-        assert!(!request.is_update());
+        assert!(!request.is_global_update());
     }
 
     #[test]
     fn options_are_numbers() {
-        let options_are = options(Some("1052672"));
-        assert!(options_are.has(CallOptions::SYNC_CALL) && !options_are.has(CallOptions::DRY_RUN));
-        for odd in [None, Some(""), Some("x"), Some("-1"), Some("99999999999")] {
-            assert_eq!(options(odd), CallOptions::NONE);
+        let parsed = parse_options(Some("1052672"));
+        assert!(parsed.contains(CallOptions::SYNC_CALL) && !parsed.contains(CallOptions::DRY_RUN));
+        for invalid in [None, Some(""), Some("x"), Some("-1"), Some("99999999999")] {
+            assert_eq!(parse_options(invalid), CallOptions::NONE);
         }
     }
 
@@ -229,15 +291,15 @@ mod tests {
     fn no_client_says_what_peers_say() {
         let mut request =
             request(r#"<a cib_update="true" cib_isreplyto="n1" cib_op="x" src="n9"/>"#);
-        request.drop_words_of_peers();
+        request.remove_peer_attributes();
         assert_eq!(request.to_text(), r#"<a cib_op="x"/>"#);
     }
 
     #[test]
     fn only_the_privileged_speak_for_others() {
-        let user = |text: &str, peer, privileged| {
+        let user = |text: &str, client_user, privileged| {
             let mut request = request(text);
-            set_user(&mut request, peer, privileged);
+            set_user(&mut request, client_user, privileged);
             (
                 request.attr("cib_user").map(str::to_string),
                 request.attr("acl_target").map(str::to_string),

@@ -1,116 +1,135 @@
-//! Who handles a message, and who is told: the table of replication.
+//! Decides which nodes execute a request, and who gets the reply.
 //!
-//! Every change goes to all nodes as the request that it is; each performs it
-//! when the group's order has it, and the node whose client asked tells the
-//! client then. Whatever is neither a change nor addressed to another node is
-//! done where it is asked.
+//! A change is broadcast as the original request [BASED-10]. Every node executes it in delivery
+//! order, and the client's node then replies. Any other request is executed locally, unless it is
+//! addressed to another node.
 //!
-//! Source: `parse_local_options_v2` and `parse_peer_options_v2` of 2.1.5 and
-//! 2.1.9, which agree but for what 2.1.9 calls always local.
+//! Sources: `parse_local_options_v2` and `parse_peer_options_v2` of Pacemaker 2.1.5 and 2.1.9. They
+//! differ only in the operations that 2.1.9 treats as always local.
 
 use cib::Operation;
 use sansio::mutant;
 
 use crate::request::Request;
 
-/// What is done with a client's request.
+/// What to do with a client's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Local {
-    /// It is performed at once.
-    Here,
-    /// It goes to all nodes, or to the one that it names.
+pub(crate) enum ClientRoute {
+    /// Execute it on this node immediately.
+    Execute,
+    /// Send it to all nodes, or to the one that it names.
     Forward,
 }
 
-/// What is done with a peer's message.
+/// What to do with a message from the process group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Peer {
-    /// Nothing.
+pub(crate) enum PeerRoute {
     Ignore,
-    /// It is performed. The peer gets the outcome of what is no change if
-    /// `reply`; the client whose request it is gets it if `notify`.
-    Perform {
-        /// The peer waits for the outcome.
-        reply: bool,
-        /// It is the request of a client of ours.
-        notify: bool,
+    /// Execute it on this node.
+    Execute {
+        /// The sender waits for the result. This is never the case for a change.
+        reply_to_peer: bool,
+        /// The request came from a client of this node.
+        reply_to_client: bool,
     },
-    /// It is the outcome that a client of ours waits for.
-    Forward,
-    /// An answer to our ping.
-    Pong,
-    /// A peer speaks the protocol of old: everything is asked for.
-    Legacy,
-    /// The primary has refused our client's upgrade.
-    UpgradeRefused,
+    /// It is the reply that a client of this node is waiting for.
+    RelayReply,
+    /// It is a reply to this node's ping.
+    PingReply,
+    /// The peer uses the protocol from before Pacemaker 1.1.12, so a full sync is needed
+    /// [BASED-13].
+    LegacyUpdate,
+    /// The primary has rejected an upgrade that a client of this node requested.
+    UpgradeRejected,
 }
 
-/// What a node does with itself alone: never handed on, and no peer asks for it.
-fn is_of_node(operation: Operation) -> bool {
+/// Whether an operation concerns only this node, and so is never forwarded.
+fn is_node_local(operation: Operation) -> bool {
     use Operation::{AllSecondary, Primary, Schemas, Secondary};
     matches!(operation, Primary | Secondary | AllSecondary | Schemas)
 }
 
-/// What becomes of a client's request; `own` is this node's name.
-pub fn local(operation: Operation, host: Option<&str>, own: &str, stand_alone: bool) -> Local {
-    let elsewhere = host.is_some_and(|host| !host.eq_ignore_ascii_case(own));
-    if is_of_node(operation) || stand_alone || !(operation.modifies() || elsewhere) {
-        Local::Here
+pub(crate) fn client_request(
+    operation: Operation,
+    host: Option<&str>,
+    local_name: &str,
+    stand_alone: bool,
+) -> ClientRoute {
+    let is_for_other_node = host.is_some_and(|host| !host.eq_ignore_ascii_case(local_name));
+    if is_node_local(operation) || stand_alone || !(operation.modifies() || is_for_other_node) {
+        ClientRoute::Execute
     } else {
-        Local::Forward
+        ClientRoute::Forward
     }
 }
 
-/// What becomes of a peer's message; `own` is this node's name.
-///
-/// [BASED-3] What a node does with itself alone, no peer can ask it to.
-pub fn peer(operation: Operation, request: &Request, own: &str, primary: bool) -> Peer {
-    let of_node = is_of_node(operation) && !mutant::active("BASED-3/remove");
-    if of_node && !(mutant::active("BASED-3/weaken") && operation == Operation::Primary) {
-        return Peer::Ignore;
+/// [BASED-3] Routes a peer's message. A peer cannot request a node-local operation.
+pub(crate) fn peer_message(
+    operation: Operation,
+    request: &Request,
+    local_name: &str,
+    primary: bool,
+) -> PeerRoute {
+    let node_local = is_node_local(operation) && !mutant::active("BASED-3/remove");
+    if node_local && !(mutant::active("BASED-3/weaken") && operation == Operation::Primary) {
+        return PeerRoute::Ignore;
     }
-    let is_own = |name: Option<&str>| name.is_some_and(|name| name.eq_ignore_ascii_case(own));
+    let is_local =
+        |name: Option<&str>| name.is_some_and(|name| name.eq_ignore_ascii_case(local_name));
     let reply_to = request.attr("cib_isreplyto");
-    let is_reply = is_own(reply_to);
-    let mut asker = request.attr("cib_delegated_from");
+    let is_reply = is_local(reply_to);
+    let mut requester = request.attr("cib_delegated_from");
     match operation {
-        // Who sends everything says for whom.
+        // A full sync names the node that requested it in `cib_isreplyto`.
         Operation::Replace => {
-            asker = reply_to.or(asker);
-            return addressed(operation, request, own, is_own(asker));
+            requester = reply_to.or(requester);
+            return route_by_host(operation, request, local_name, is_local(requester));
         }
         Operation::SyncAll => {}
-        Operation::Ping if is_reply => return Peer::Pong,
+        Operation::Ping if is_reply => return PeerRoute::PingReply,
         Operation::Upgrade => {
-            let limited = request.attr("cib_schema_max").is_some();
+            let has_target = request.attr("cib_schema_max").is_some();
             if request.attr("cib_upgrade_rc").is_some() {
-                return if is_reply { Peer::UpgradeRefused } else { Peer::Ignore };
+                return if is_reply { PeerRoute::UpgradeRejected } else { PeerRoute::Ignore };
             }
-            if limited || primary {
-                return addressed(operation, request, own, is_own(asker));
+            if has_target || primary {
+                return route_by_host(operation, request, local_name, is_local(requester));
             }
-            return Peer::Ignore;
+            return PeerRoute::Ignore;
         }
-        _ if request.is_update() => return Peer::Legacy,
-        _ if is_reply && operation.modifies() => return Peer::Ignore,
-        // A reply to it ends us, if we asked.
-        Operation::Shutdown => return Peer::Perform { reply: reply_to.is_none(), notify: false },
+        // Only a full sync may have the `cib_update` flag, and a change never gets a reply from a
+        // peer.
+        _ if request.is_global_update() => return PeerRoute::LegacyUpdate,
+        _ if is_reply && operation.modifies() => return PeerRoute::Ignore,
+        // A request is acknowledged. An acknowledgement completes this node's own shutdown.
+        Operation::Shutdown => {
+            return PeerRoute::Execute {
+                reply_to_peer: reply_to.is_none(),
+                reply_to_client: false,
+            };
+        }
         _ => {}
     }
     if is_reply {
-        return Peer::Forward;
+        return PeerRoute::RelayReply;
     }
-    addressed(operation, request, own, is_own(asker))
+    route_by_host(operation, request, local_name, is_local(requester))
 }
 
-/// What is for one node is performed by that node alone; a ping is answered by
-/// all, anything else that is for all by nobody.
-fn addressed(operation: Operation, request: &Request, own: &str, notify: bool) -> Peer {
-    let for_us = request.host().map(|host| host.eq_ignore_ascii_case(own));
-    let reply = !operation.modifies() && (for_us.is_some() || operation == Operation::Ping);
-    match for_us {
-        Some(false) => Peer::Ignore,
-        Some(true) | None => Peer::Perform { reply, notify },
+/// A request that names a node is executed only there, and gets a reply unless it is a change. A
+/// broadcast is executed by all nodes, and gets replies only if it is a ping.
+fn route_by_host(
+    operation: Operation,
+    request: &Request,
+    local_name: &str,
+    reply_to_client: bool,
+) -> PeerRoute {
+    let is_for_local_node = request.host().map(|host| host.eq_ignore_ascii_case(local_name));
+    let reply_to_peer =
+        !operation.modifies() && (is_for_local_node.is_some() || operation == Operation::Ping);
+    match is_for_local_node {
+        Some(false) => PeerRoute::Ignore,
+        Some(true) | None => PeerRoute::Execute { reply_to_peer, reply_to_client },
     }
 }
 

@@ -1,105 +1,113 @@
-//! The end in good order: clients first, then the peers are told, then the group
-//! is left.
+//! [BASED-14] A clean shutdown: the daemon announces it to its peers, waits for one of them to
+//! acknowledge, and then leaves the process group.
 
 use std::time::Duration;
 
+use ha_xml::Element;
 use messaging::cluster::Destination;
 use sansio::Now;
-use sansio::edge::{Conn, Level};
+use sansio::edge::Level;
 
-use crate::daemon::Timer;
-use crate::daemon::execute::Done;
+use crate::outbox::{Outbox, Timer, Timers};
+use crate::peers::Peers;
+use crate::rc;
+use crate::reply::Reply;
 use crate::request::Request;
-use crate::{Based, rc};
-use ha_xml::Element;
 
-/// How long a peer may take to answer our farewell.
-const PATIENCE: Duration = Duration::from_secs(10);
-const EXIT_ERROR: u8 = 1;
+/// How long the daemon waits for a peer to acknowledge its shutdown request.
+const ACK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How far it has got.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Leaving {
-    /// Peers have been told; one of them answers.
-    Farewell,
-    /// The group is being left.
-    Group,
+/// The reason for closing a connection during a shutdown.
+pub(crate) const CLOSE_REASON: &str = "the CIB manager is shutting down";
+
+#[derive(Default)]
+pub(crate) struct Shutdown {
+    phase: Phase,
 }
 
-impl Based {
-    /// SIGTERM.
-    pub(crate) fn stop(&mut self, now: Now) {
-        if self.leaving.is_some() {
-            return;
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Phase {
+    #[default]
+    NotStarted,
+    /// No peer has acknowledged the shutdown yet.
+    AwaitingAck,
+    LeavingGroup,
+}
+
+impl Shutdown {
+    pub(crate) fn is_started(&self) -> bool {
+        self.phase != Phase::NotStarted
+    }
+
+    pub(crate) fn start(&mut self) {
+        debug_assert_eq!(self.phase, Phase::NotStarted);
+        self.phase = Phase::AwaitingAck;
+    }
+
+    /// Sends the shutdown request. If no peer can acknowledge it, the daemon leaves immediately.
+    pub(crate) fn announce(
+        &mut self,
+        now: Now,
+        peers: &mut Peers,
+        timers: &mut Timers,
+        out: &mut Outbox,
+    ) {
+        let active = peers.active_count();
+        if active < 2 || !peers.has_joined() {
+            return self.leave_group(now, peers, timers);
         }
-        self.leaving = Some(Leaving::Farewell);
-        if !self.disk.started {
-            // Nobody knows of us yet.
-            return self.end(now, 0, Level::Info, "Exiting before startup completed".into());
-        }
-        self.stop_remote_access();
-        let conns: Vec<Conn> = self.sessions.keys().copied().collect();
-        self.log(Level::Info, format!("Disconnecting {} clients", conns.len()));
-        for conn in conns {
-            self.drop_client(conn, "the CIB manager is shutting down".into());
-        }
-        let active = self.cluster.as_ref().map_or(0, |cluster| cluster.peers().active());
-        if active < 2 || self.own.is_empty() {
-            return self.leave(now);
-        }
-        self.log(Level::Info, format!("Sending shutdown request to {active} peers"));
-        let leaving =
+        out.log(Level::Info, format!("Sending shutdown request to {active} peers"));
+        let request =
             Element::new("exit-notification").with("t", "cib").with("cib_op", "cib_shutdown_req");
-        self.timers.arm(Timer::Exit, now.mono + PATIENCE);
-        if self.send(now, Destination::All, leaving.to_message().as_bytes()).is_err() {
-            self.leave(now);
+        timers.arm(Timer::Exit, now.mono + ACK_TIMEOUT);
+        if peers.send(now, Destination::All, &request.to_message(), out).is_err() {
+            self.leave_group(now, peers, timers);
         }
     }
 
-    fn leave(&mut self, now: Now) {
-        self.leaving = Some(Leaving::Group);
-        self.timers.disarm(Timer::Exit);
-        match &mut self.cluster {
-            Some(cluster) => cluster.leave(now),
-            None => self.end(now, 0, Level::Info, "Exiting".into()),
+    /// Stops waiting for an acknowledgement when the last peer has left.
+    pub(crate) fn on_peers_changed(
+        &mut self,
+        now: Now,
+        peers: &mut Peers,
+        timers: &mut Timers,
+        out: &mut Outbox,
+    ) {
+        if self.phase == Phase::AwaitingAck && peers.active_count() < 2 {
+            out.log(Level::Info, "No more peers");
+            self.leave_group(now, peers, timers);
         }
     }
 
-    /// Nobody is left who could answer.
-    pub(crate) fn peers_changed(&mut self, now: Now) {
-        let active = self.cluster.as_ref().map_or(0, |cluster| cluster.peers().active());
-        if self.leaving == Some(Leaving::Farewell) && active < 2 {
-            self.log(Level::Info, "No more peers".into());
-            self.leave(now);
-        }
-    }
-
-    /// A peer wants to leave, or answers that we may.
-    pub(crate) fn farewell(&mut self, now: Now, request: &Request) -> Done {
-        let host = request.attr("src").unwrap_or("?").to_string();
+    /// Handles `cib_shutdown_req`, which is a peer's request or the acknowledgement of this node's.
+    pub(crate) fn on_message(
+        &mut self,
+        now: Now,
+        request: &Request,
+        peers: &mut Peers,
+        timers: &mut Timers,
+        out: &mut Outbox,
+    ) -> Reply {
+        let host = request.origin().unwrap_or("?");
         if request.attr("cib_isreplyto").is_none() {
-            self.log(Level::Info, format!("Peer {host} is requesting to shut down"));
-            return Done::code(0);
+            out.log(Level::Info, format!("Peer {host} is requesting to shut down"));
+            return Reply::ok();
         }
-        if self.leaving.is_none() {
-            let text = format!("Peer {host} mistakenly thinks we wanted to shut down");
-            self.log(Level::Error, text);
-            return Done::code(rc::EINVAL);
+        if self.phase == Phase::NotStarted {
+            out.log(Level::Error, format!("Peer {host} mistakenly thinks we wanted to shut down"));
+            return Reply::new(rc::EINVAL);
         }
-        self.log(Level::Info, format!("Peer {host} has acknowledged our shutdown request"));
-        if self.leaving == Some(Leaving::Farewell) {
-            self.leave(now);
+        out.log(Level::Info, format!("Peer {host} has acknowledged our shutdown request"));
+        if self.phase == Phase::AwaitingAck {
+            self.leave_group(now, peers, timers);
         }
-        Done::code(0)
+        Reply::ok()
     }
 
-    /// Nobody answered.
-    pub(crate) fn patience_ends(&mut self, now: Now) {
-        self.end(
-            now,
-            EXIT_ERROR,
-            Level::Notice,
-            "Forcing exit: no peer acknowledged the shutdown request".into(),
-        );
+    fn leave_group(&mut self, now: Now, peers: &mut Peers, timers: &mut Timers) {
+        debug_assert_eq!(self.phase, Phase::AwaitingAck);
+        self.phase = Phase::LeavingGroup;
+        timers.disarm(Timer::Exit);
+        peers.leave(now);
     }
 }

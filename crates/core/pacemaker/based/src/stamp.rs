@@ -1,9 +1,9 @@
-//! `cib-last-written`: the time of day, as people write it.
+//! The time for `cib-last-written`.
 
 use pcmk_types::time::{Here, Time};
 use sansio::Now;
 
-/// Local time in the form of `ctime(3)`, without a line end.
+/// The local time in the format of `ctime(3)`, without the newline.
 pub(crate) fn stamp(now: Now) -> String {
     let epoch_s = now.wall.0.div_euclid(1_000_000_000);
     Time::at(Here { epoch_s, utc_offset_s: now.utc_offset_s }).show_like_ctime()

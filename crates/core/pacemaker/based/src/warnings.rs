@@ -4,26 +4,32 @@ use ha_xml::{Document, NodeRef};
 use pcmk_types::options::cluster::CLUSTER_IPC_LIMIT;
 use sansio::edge::Level;
 
-use crate::Based;
+use crate::outbox::Outbox;
+use crate::remote::Ports;
 
 /// The most messages that may wait for a cluster daemon. Every daemon gets this backlog, which
 /// satisfies any `cluster-ipc-limit` up to it.
 pub const DAEMON_BACKLOG: usize = 1 << 20;
 
 /// The most ACL errors that are logged individually.
-const ACL_WARNINGS_MAX: usize = 100;
+const MAX_ACL_WARNINGS: usize = 100;
 
-impl Based {
+/// The warnings that apply to the current CIB, so that each is logged only once.
+#[derive(Default)]
+pub(crate) struct ConfigWarnings {
+    logged: Vec<String>,
+}
+
+impl ConfigWarnings {
     /// Logs each warning that did not apply to the previous CIB.
-    pub(crate) fn warn_about_unserved_settings(&mut self) {
-        let root = self.cib.document().root();
-        let mut warnings = self.remote.ports().warnings(root);
-        warnings.extend(limit_warnings(root));
-        warnings.extend(acl_warnings(self.cib.document()));
-        let previous = std::mem::replace(&mut self.unserved, warnings.clone());
-        for text in warnings.into_iter().filter(|text| !previous.contains(text)) {
-            self.log(Level::Warning, text);
+    pub(crate) fn update(&mut self, cib: &Document, ports: &Ports, out: &mut Outbox) {
+        let mut warnings = ports.warnings(cib.root());
+        warnings.extend(limit_warnings(cib.root()));
+        warnings.extend(acl_warnings(cib));
+        for text in warnings.iter().filter(|text| !self.logged.contains(text)) {
+            out.log(Level::Warning, text);
         }
+        self.logged = warnings;
     }
 }
 
@@ -44,10 +50,10 @@ fn limit_warnings(cib: NodeRef<'_>) -> Vec<String> {
 }
 
 fn acl_warnings(cib: &Document) -> Vec<String> {
-    let mut complaints = cib::acl::complaints(cib);
-    if complaints.len() > ACL_WARNINGS_MAX {
-        complaints.truncate(ACL_WARNINGS_MAX);
-        complaints.push(format!("only the first {ACL_WARNINGS_MAX} errors are logged"));
+    let mut errors = cib::acl::configuration_errors(cib);
+    if errors.len() > MAX_ACL_WARNINGS {
+        errors.truncate(MAX_ACL_WARNINGS);
+        errors.push(format!("only the first {MAX_ACL_WARNINGS} errors are logged"));
     }
-    complaints.iter().map(|what| format!("Invalid ACL configuration: {what}")).collect()
+    errors.iter().map(|error| format!("Invalid ACL configuration: {error}")).collect()
 }

@@ -1,80 +1,15 @@
-//! What the daemon keeps of a client beside who it is.
+//! The state of one client's connection: its subscriptions and its synchronous call.
 
-use sansio::edge::Conn;
+use bitflags::bitflags;
+use cib::CallOptions;
 
-/// Notifications that a client can ask for, by their names on the wire.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Notice {
-    Diff,
-    Refresh,
-    Pre,
-    Post,
-    Confirmation,
-    /// The diffs in which a controller changes only resource history. A subscription to diffs
-    /// includes them unless it omits them.
-    HistoryDiff,
-}
+use crate::request::Request;
 
-impl Notice {
-    const NAMES: [(&'static str, Self); 5] = [
-        ("cib_diff_notify", Self::Diff),
-        ("cib_refresh_notify", Self::Refresh),
-        ("cib_pre_notify", Self::Pre),
-        ("cib_post_notify", Self::Post),
-        ("cib_update_confirmation", Self::Confirmation),
-    ];
+pub(crate) const DIFF_NOTIFY: &str = "cib_diff_notify";
+pub(crate) const REFRESH_NOTIFY: &str = "cib_refresh_notify";
 
-    pub(crate) fn named(name: &str) -> Option<Self> {
-        let known = Self::NAMES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
-        known.map(|(_, notice)| *notice)
-    }
-
-    pub(crate) fn name(self) -> &'static str {
-        let known = Self::NAMES.iter().find(|(_, notice)| *notice == self);
-        known.map_or("", |(name, _)| name)
-    }
-
-    fn bit(self) -> u8 {
-        1 << (self as u8)
-    }
-}
-
-/// A request that waits for its response.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Waiting {
-    /// The number of its frame.
-    pub(crate) frame: i32,
-    /// The number of its call, by which its answer is known.
-    pub(crate) call: Option<String>,
-}
-
-/// A client's session.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Session {
-    /// The request that waits for a response; a later one takes its place.
-    pub(crate) waiting: Option<Waiting>,
-    /// It has said its name.
-    pub(crate) named: bool,
-    /// Its name is that of a daemon of the cluster, and it may be: a backlog is
-    /// forgiven.
-    pub(crate) daemon: bool,
-    /// Requests for which nobody waits any more are not answered late.
-    notices: u8,
-}
-
-impl Session {
-    pub(crate) fn set(&mut self, notice: Notice, on: bool) {
-        let bit = notice.bit();
-        self.notices = if on { self.notices | bit } else { self.notices & !bit };
-    }
-
-    pub(crate) fn wants(&self, notice: Notice) -> bool {
-        self.notices & notice.bit() != 0
-    }
-}
-
-/// Names of the daemons that are clients of ours.
-const DAEMONS: [&str; 11] = [
+/// The client names of the cluster daemons, including the legacy ones.
+const DAEMON_NAMES: [&str; 11] = [
     "pacemakerd",
     "pacemaker-attrd",
     "pacemaker-controld",
@@ -88,17 +23,100 @@ const DAEMONS: [&str; 11] = [
     "stonithd",
 ];
 
-/// Whether a client's name is that of a daemon.
-pub(crate) fn is_daemon(name: &str) -> bool {
-    DAEMONS.contains(&name)
+pub(super) fn is_daemon_name(name: &str) -> bool {
+    DAEMON_NAMES.contains(&name)
 }
 
-/// Where an answer goes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Asker {
-    pub(crate) conn: Conn,
-    /// As the response to this request, else as an event.
-    pub(crate) request: Option<i32>,
+bitflags! {
+    /// The kinds of notification. As with upstream, a client can subscribe to `PRE`, `POST` and
+    /// `CONFIRMATION`, but they are never sent.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    pub(crate) struct Notifications: u8 {
+        const DIFF = 1;
+        const REFRESH = 1 << 1;
+        const PRE = 1 << 2;
+        const POST = 1 << 3;
+        const CONFIRMATION = 1 << 4;
+        /// The diffs in which a controller changes only resource history. A subscription to diffs
+        /// includes them unless it omits them [BASED-30].
+        const HISTORY_DIFF = 1 << 5;
+    }
+}
+
+impl Notifications {
+    const WIRE_NAMES: [(&'static str, Self); 5] = [
+        (DIFF_NOTIFY, Self::DIFF),
+        (REFRESH_NOTIFY, Self::REFRESH),
+        ("cib_pre_notify", Self::PRE),
+        ("cib_post_notify", Self::POST),
+        ("cib_update_confirmation", Self::CONFIRMATION),
+    ];
+
+    /// Looks a kind up by its name in `cib_notify_type`.
+    pub(super) fn from_wire(name: &str) -> Option<Self> {
+        let entry = Self::WIRE_NAMES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
+        entry.map(|(_, kind)| *kind)
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Session {
+    /// The call whose reply the client is waiting for. A later one replaces it.
+    sync_call: Option<SyncCall>,
+    is_daemon: bool,
+    subscriptions: Notifications,
+}
+
+#[derive(Debug)]
+struct SyncCall {
+    /// The ID of the IPC request, which the response must carry.
+    ipc_id: i32,
+    /// The request's `cib_callid`, which identifies its reply.
+    call_id: Option<String>,
+}
+
+impl Session {
+    pub(super) fn is_daemon(&self) -> bool {
+        self.is_daemon
+    }
+
+    pub(super) fn mark_as_daemon(&mut self) {
+        self.is_daemon = true;
+    }
+
+    pub(super) fn subscribe(&mut self, kind: Notifications, is_active: bool) {
+        self.subscriptions.set(kind, is_active);
+    }
+
+    pub(super) fn is_subscribed(&self, kind: Notifications) -> bool {
+        self.subscriptions.contains(kind)
+    }
+
+    pub(super) fn has_sync_call(&self) -> bool {
+        self.sync_call.is_some()
+    }
+
+    /// Records that the client waits for the reply to `request`, if that is a synchronous call.
+    pub(super) fn start_sync_call(&mut self, ipc_id: i32, request: &Request) {
+        if request.has(CallOptions::SYNC_CALL) {
+            let call_id = request.attr("cib_callid").map(str::to_owned);
+            self.sync_call = Some(SyncCall { ipc_id, call_id });
+        }
+    }
+
+    /// Ends the wait and returns the IPC request ID, if the client is waiting for exactly this
+    /// call. An upgrade can get two replies, and the second must not answer the client's next call.
+    pub(super) fn finish_sync_call(&mut self, request: &Request) -> Option<i32> {
+        if !request.has(CallOptions::SYNC_CALL) {
+            return None;
+        }
+        let call_id = request.attr("cib_callid");
+        self.sync_call.take_if(|call| call.call_id.as_deref() == call_id).map(|call| call.ipc_id)
+    }
+
+    pub(super) fn cancel_sync_call(&mut self) {
+        self.sync_call = None;
+    }
 }
 
 #[cfg(test)]
@@ -108,11 +126,13 @@ mod tests {
     #[test]
     fn notices_are_switched_one_by_one() {
         let mut session = Session::default();
-        session.set(Notice::Diff, true);
-        session.set(Notice::Refresh, true);
-        session.set(Notice::Diff, false);
-        assert!(!session.wants(Notice::Diff) && session.wants(Notice::Refresh));
-        assert_eq!(Notice::named("cib_update_confirmation"), Some(Notice::Confirmation));
-        assert_eq!(Notice::named("cib_refresh"), None);
+        session.subscribe(Notifications::DIFF, true);
+        session.subscribe(Notifications::REFRESH, true);
+        session.subscribe(Notifications::DIFF, false);
+        assert!(!session.is_subscribed(Notifications::DIFF));
+        assert!(session.is_subscribed(Notifications::REFRESH));
+        let confirmation = Notifications::from_wire("cib_update_confirmation");
+        assert_eq!(confirmation, Some(Notifications::CONFIRMATION));
+        assert_eq!(Notifications::from_wire("cib_refresh"), None);
     }
 }

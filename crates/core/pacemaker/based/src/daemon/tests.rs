@@ -1,4 +1,5 @@
-//! Clients of a daemon that is alone, and messages of peers that need no answer.
+//! Tests of a stand-alone daemon. Messages from peers are injected, and messages to peers are
+//! recorded.
 
 mod clients;
 mod corpus;
@@ -10,7 +11,7 @@ mod newer;
 mod peers;
 mod remote;
 
-/// Every planted mistake makes one of the rules' tests fail.
+/// Every mutant makes one of the tests fail.
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {

@@ -17,40 +17,43 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a login may wait for its check, and how long the check may run.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 
-const CHECKS_MAX: usize = 16;
+/// How many checks may run at a time.
+const MAX_CHECKS: usize = 16;
 
 /// One host cannot occupy all checks with wrong passwords.
-const CHECKS_PER_ADDRESS_MAX: usize = 4;
+const MAX_CHECKS_PER_ADDRESS: usize = 4;
 
 /// A connection that has not logged in.
-pub(super) struct Pending {
+pub(super) struct PendingLogin {
     pub(super) address: String,
     /// Set when the login has arrived.
     pub(super) user: Option<String>,
-    pub(super) name: Option<String>,
-    /// The input of the check, until that starts.
+    pub(super) client_name: Option<String>,
+    /// The standard input of the check, which contains the password. It is taken when the check
+    /// starts.
     credentials: Option<Vec<u8>>,
     deadline: Mono,
 }
 
 /// A running check. It outlives its connection, so that hanging up does not shorten the delay
 /// after a wrong password.
-struct Check {
+struct RunningCheck {
     conn: Conn,
     address: String,
 }
 
 #[derive(Default)]
 pub(super) struct Logins {
-    pending: BTreeMap<Conn, Pending>,
-    checks: BTreeMap<Child, Check>,
+    pending: BTreeMap<Conn, PendingLogin>,
+    checks: BTreeMap<Child, RunningCheck>,
     last_child: u64,
 }
 
 impl Logins {
     pub(super) fn add(&mut self, now: Mono, conn: Conn, address: String) {
         let deadline = now + LOGIN_TIMEOUT;
-        let pending = Pending { address, user: None, name: None, credentials: None, deadline };
+        let pending =
+            PendingLogin { address, user: None, client_name: None, credentials: None, deadline };
         self.pending.insert(conn, pending);
     }
 
@@ -58,7 +61,7 @@ impl Logins {
         self.pending.contains_key(&conn)
     }
 
-    pub(super) fn remove(&mut self, conn: Conn) -> Option<Pending> {
+    pub(super) fn remove(&mut self, conn: Conn) -> Option<PendingLogin> {
         self.pending.remove(&conn)
     }
 
@@ -70,24 +73,24 @@ impl Logins {
         };
         pending.credentials = Some(login_check::encode(&login.user, &login.password));
         pending.user = Some(login.user);
-        pending.name = login.name;
+        pending.client_name = login.client_name;
         pending.deadline = now + CHECK_TIMEOUT;
         true
     }
 
     /// Starts the check of the oldest connection that the limits allow.
     pub(super) fn start_check(&mut self, service: &str) -> Option<Spawn> {
-        if self.checks.len() >= CHECKS_MAX {
+        if self.checks.len() >= MAX_CHECKS {
             return None;
         }
         let running = |address: &str| self.checks.values().filter(|c| c.address == address).count();
         let (conn, pending) = self.pending.iter_mut().find(|(_, pending)| {
-            pending.credentials.is_some() && running(&pending.address) < CHECKS_PER_ADDRESS_MAX
+            pending.credentials.is_some() && running(&pending.address) < MAX_CHECKS_PER_ADDRESS
         })?;
         let credentials = pending.credentials.take()?;
         self.last_child += 1;
         let child = Child(self.last_child);
-        self.checks.insert(child, Check { conn: *conn, address: pending.address.clone() });
+        self.checks.insert(child, RunningCheck { conn: *conn, address: pending.address.clone() });
         Some(login_check::spawn(child, service, &pending.address, credentials, CHECK_TIMEOUT))
     }
 

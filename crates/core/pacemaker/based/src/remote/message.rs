@@ -1,10 +1,11 @@
 //! The messages of remote clients, and what a recording may keep of them.
 
-use crate::request::Request;
 use ha_xml::Element;
 
+use crate::request::Request;
+
 /// The longest name of a user or a client, in bytes.
-const NAME_MAX: usize = 256;
+const MAX_NAME_BYTES: usize = 256;
 
 /// A message on a remote connection. It has no `Debug`, because it may hold a password.
 pub(crate) enum Message {
@@ -18,7 +19,7 @@ pub(crate) struct Login {
     pub(super) user: String,
     pub(super) password: String,
     /// The name of the client's program.
-    pub(super) name: Option<String>,
+    pub(super) client_name: Option<String>,
 }
 
 impl Message {
@@ -29,17 +30,21 @@ impl Message {
         };
         let is_login = request.attr("op").is_some_and(|op| op.eq_ignore_ascii_case("authenticate"));
         match (is_login, request.attr("user"), request.attr("password")) {
-            (true, Some(user), Some(password)) if is_name(user) => Self::Login(Login {
+            (true, Some(user), Some(password)) if is_valid_name(user) => Self::Login(Login {
                 user: user.into(),
                 password: password.into(),
-                name: request.attr("name").filter(|name| is_name(name)).map(str::to_owned),
+                client_name: request
+                    .attr("name")
+                    .filter(|name| is_valid_name(name))
+                    .map(str::to_owned),
             }),
             (false, _, None) if request.attr("cib_op").is_some() => Self::Request(request),
             _ => Self::Invalid,
         }
     }
 
-    /// A text without a password that the daemon treats like this message. A request needs none.
+    /// A text without a password that the daemon treats like this message, for recordings. Returns
+    /// `None` for a request, which is recorded as it is.
     pub(crate) fn substitute(&self) -> Option<String> {
         match self {
             Self::Login(login) => Some(
@@ -47,7 +52,7 @@ impl Message {
                     .with("op", "authenticate")
                     .with("user", login.user.as_str())
                     .with("password", "*****")
-                    .with_opt("name", login.name.as_deref())
+                    .with_opt("name", login.client_name.as_deref())
                     .to_message(),
             ),
             Self::Request(_) => None,
@@ -57,6 +62,6 @@ impl Message {
 }
 
 /// Names appear in the log, where a control character could forge a line.
-pub(super) fn is_name(text: &str) -> bool {
-    (1..=NAME_MAX).contains(&text.len()) && !text.contains(char::is_control)
+pub(crate) fn is_valid_name(text: &str) -> bool {
+    (1..=MAX_NAME_BYTES).contains(&text.len()) && !text.contains(char::is_control)
 }

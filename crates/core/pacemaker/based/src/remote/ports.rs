@@ -1,7 +1,7 @@
 //! The listeners that `remote-tls-port` and `remote-clear-port` configure [BASED-28].
 
 use ha_xml::NodeRef;
-use sansio::edge::{Level, ListenerId, Output, Security};
+use sansio::edge::{Level, ListenerId, Security};
 
 /// The attributes of the `cib` element that enable remote access.
 pub const PORT_ATTRIBUTES: [&str; 2] = ["remote-tls-port", "remote-clear-port"];
@@ -21,25 +21,28 @@ const PROTECTIONS: [(Security, &str); 2] = [
 pub(crate) struct Ports([Option<u16>; 2]);
 
 impl Ports {
-    pub(crate) fn of(cib: NodeRef<'_>) -> Self {
+    pub(crate) fn from_cib(cib: NodeRef<'_>) -> Self {
         Self(PORT_ATTRIBUTES.map(|name| value(cib, name)?.parse().ok().filter(|port| *port != 0)))
     }
 
     /// Warnings about values in `cib` that are invalid, or differ from those at startup.
     pub(crate) fn warnings(&self, cib: NodeRef<'_>) -> Vec<String> {
-        let settings = PORT_ATTRIBUTES.into_iter().zip(self.0).zip(Self::of(cib).0);
-        let warnings = settings.filter_map(|((name, active), wanted)| match (active, wanted) {
-            (Some(port), None) => Some(format!(
-                "Remote CIB access on port {port} ({name}) stays enabled until Pacemaker is \
+        let settings = PORT_ATTRIBUTES.into_iter().zip(self.0).zip(Self::from_cib(cib).0);
+        let warnings =
+            settings.filter_map(|((name, active), configured)| match (active, configured) {
+                (Some(port), None) => Some(format!(
+                    "Remote CIB access on port {port} ({name}) stays enabled until Pacemaker is \
                  restarted on this node"
-            )),
-            (_, Some(port)) => (active != wanted).then(|| {
-                format!("Not listening on {name}={port} until Pacemaker is restarted on this node")
-            }),
-            (None, None) => value(cib, name).filter(|text| text.parse() != Ok(0)).map(|text| {
-                format!("Not listening on {name}={text}: use a port number from 1 to 65535")
-            }),
-        });
+                )),
+                (_, Some(port)) => (active != configured).then(|| {
+                    format!(
+                        "Not listening on {name}={port} until Pacemaker is restarted on this node"
+                    )
+                }),
+                (None, None) => value(cib, name).filter(|text| text.parse() != Ok(0)).map(|text| {
+                    format!("Not listening on {name}={text}: use a port number from 1 to 65535")
+                }),
+            });
         warnings.collect()
     }
 
@@ -49,11 +52,11 @@ impl Ports {
     }
 
     /// The log line for a listener that has started, or has failed for the given reason.
-    pub(super) fn report<J>(&self, id: ListenerId, failure: Option<&str>) -> Option<Output<J>> {
+    pub(super) fn report(&self, id: ListenerId, failure: Option<&str>) -> Option<(Level, String)> {
         let index = usize::try_from(id.0).ok()?;
         let port = (*self.0.get(index)?)?;
         let (name, (_, risk)) = (PORT_ATTRIBUTES[index], PROTECTIONS[index]);
-        let (level, text) = match failure {
+        Some(match failure {
             None => (
                 Level::Warning,
                 format!(
@@ -67,8 +70,7 @@ impl Ports {
                      and restart Pacemaker on this node"
                 ),
             ),
-        };
-        Some(Output::Log { part: "cib", level, text })
+        })
     }
 }
 

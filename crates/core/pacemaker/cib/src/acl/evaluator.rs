@@ -107,7 +107,7 @@ impl<'a> Evaluator<'a> {
         for (index, permission) in acl.permissions.iter().enumerate() {
             match &permission.selector {
                 Selector::Pattern(pattern) => {
-                    evaluator.patterns.push((index, permission.kind, pattern))
+                    evaluator.patterns.push((index, permission.kind, pattern));
                 }
                 Selector::Search(xpath) => match evaluator.evaluation.value(xpath) {
                     Ok(Value::Nodes(found)) => {

@@ -9,10 +9,10 @@ use std::cell::Cell;
 use ha_xml::{NodeRef, Outer};
 use pcmk_types::codes::ReturnCode;
 
+use super::Cib;
 use crate::access;
 use crate::call::{Call, CallOptions};
 use crate::changes;
-use super::Cib;
 use crate::outcome::{Outcome, Refusal, errno};
 use crate::validity::ValidityUpdate;
 use crate::version::FIELDS;

@@ -1,44 +1,44 @@
-//! What clients ask, and what they get.
+//! The requests of local clients, and their replies and notifications.
 
 use messaging::ipc::Flags;
 use sansio::edge::Input;
 
-use super::kit::{CLUSTER, Got, Kit, MEMBER, PROPERTY, ROOT, SYNC, code, request};
+use super::kit::{CLUSTER, ClientMessage, Kit, MEMBER, PROPERTY, ROOT, SYNC, code, request};
 
 #[test]
 fn a_client_registers_and_gets_its_id() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_rw", ROOT);
-    let got = kit.ask(conn, r#"<c cib_op="register" cib_clientname="me" cib_callopt="4096"/>"#);
-    let [Got::Response(1, text)] = &got[..] else { panic!("{got:?}") };
+    let got = kit.call(conn, r#"<c cib_op="register" cib_clientname="me" cib_callopt="4096"/>"#);
+    let [ClientMessage::Response(1, text)] = &got[..] else { panic!("{got:?}") };
     let start = r#"<cib_common_callback_worker cib_op="register" cib_clientid=""#;
     assert!(text.starts_with(start) && text.len() == start.len() + 36 + 3, "{text}");
-    // Who does not wait gets nothing.
-    assert_eq!(kit.ask(conn, r#"<c cib_op="register" cib_callopt="0"/>"#), []);
+    // A client that expects no response gets none.
+    assert_eq!(kit.call(conn, r#"<c cib_op="register" cib_callopt="0"/>"#), []);
 }
 
 #[test]
 fn answers_are_responses_or_events_as_asked() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_ro", CLUSTER);
-    let got = kit.ask(conn, &request("cib_query", SYNC, "cib_section=\"nodes\"", ""));
-    let [Got::Response(1, text)] = &got[..] else { panic!("{got:?}") };
+    let got = kit.call(conn, &request("cib_query", SYNC, "cib_section=\"nodes\"", ""));
+    let [ClientMessage::Response(1, text)] = &got[..] else { panic!("{got:?}") };
     assert!(
         text.starts_with(r#"<cib-reply t="cib" cib_op="cib_query" cib_callid="5" cib_clientid=""#)
     );
     let end = r#" cib_callopt="4096" cib_rc="0"><cib_calldata><nodes/></cib_calldata></cib-reply>"#;
     assert!(text.ends_with(end), "{text}");
-    let got = kit.ask(conn, &request("cib_query", 0, "cib_section=\"nodes\"", ""));
-    assert!(matches!(&got[..], [Got::Event(_)]), "{got:?}");
-    // Nobody waits for what is discarded.
-    assert_eq!(kit.ask(conn, &request("cib_query", 16, "", "")), []);
+    let got = kit.call(conn, &request("cib_query", 0, "cib_section=\"nodes\"", ""));
+    assert!(matches!(&got[..], [ClientMessage::Event(_)]), "{got:?}");
+    // `cib_discard_reply` suppresses the reply.
+    assert_eq!(kit.call(conn, &request("cib_query", 16, "", "")), []);
 }
 
 #[test]
 fn an_unknown_operation_is_answered() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_rw", ROOT);
-    assert_eq!(code(&kit.ask(conn, &request("cib_bogus", SYNC, "", ""))), Some(-22));
+    assert_eq!(code(&kit.call(conn, &request("cib_bogus", SYNC, "", ""))), Some(-22));
 }
 
 #[test]
@@ -47,13 +47,16 @@ fn a_change_is_made_stamped_and_told() {
     let (writer, reader) = (kit.connect("cib_rw", ROOT), kit.connect("cib_ro", CLUSTER));
     let notify =
         r#"<c cib_op="cib_notify" cib_notify_type="cib_diff_notify" cib_notify_activate="1"/>"#;
-    let got = kit.ask(reader, notify);
-    assert!(matches!(&got[..], [Got::Response(_, ack)] if ack.contains("status=\"0\"")), "{got:?}");
+    let got = kit.call(reader, notify);
+    assert!(
+        matches!(&got[..], [ClientMessage::Response(_, ack)] if ack.contains("status=\"0\"")),
+        "{got:?}"
+    );
     let text =
         request("cib_modify", SYNC, "cib_section=\"crm_config\" cib_clientname=\"w\"", PROPERTY);
-    assert_eq!(code(&kit.ask(writer, &text)), Some(0));
+    assert_eq!(code(&kit.call(writer, &text)), Some(0));
     let got = kit.got(reader);
-    let [Got::Event(notice)] = &got[..] else { panic!("{got:?}") };
+    let [ClientMessage::Event(notice)] = &got[..] else { panic!("{got:?}") };
     assert!(
         notice.starts_with(r#"<notify t="cib_notify" subt="cib_diff_notify" cib_op="cib_modify""#)
     );
@@ -67,18 +70,18 @@ fn a_change_is_made_stamped_and_told() {
     }
     let cib = kit.cib();
     assert!(cib.contains(r#"cib-last-written="Thu Jan  1 00:00:00 1970" update-origin="localhost" update-client="w" update-user="root""#), "{cib}");
-    // Not who has asked for none, and not what is inhibited.
+    // No notification is sent for an inhibited change, or to a client that has unsubscribed.
     let quiet = request(
         "cib_modify",
         SYNC | 1 << 16,
         "cib_section=\"nodes\"",
         "<nodes><node id=\"1\" uname=\"a\"/></nodes>",
     );
-    assert_eq!(code(&kit.ask(writer, &quiet)), Some(0));
+    assert_eq!(code(&kit.call(writer, &quiet)), Some(0));
     assert_eq!(kit.got(reader), []);
     let off = notify.replace("activate=\"1\"", "activate=\"0\"");
-    kit.ask(reader, &off);
-    assert_eq!(code(&kit.ask(writer, &request("cib_bump", SYNC, "", ""))), Some(0));
+    kit.call(reader, &off);
+    assert_eq!(code(&kit.call(writer, &request("cib_bump", SYNC, "", ""))), Some(0));
     assert_eq!(kit.got(reader), []);
 }
 
@@ -87,30 +90,33 @@ fn an_unknown_notification_is_an_invalid_parameter() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_rw", ROOT);
     let text = r#"<c cib_op="cib_notify" cib_notify_type="cib_odd" cib_notify_activate="1"/>"#;
-    let got = kit.ask(conn, text);
-    assert!(matches!(&got[..], [Got::Response(_, ack)] if ack.contains("status=\"2\"")), "{got:?}");
+    let got = kit.call(conn, text);
+    assert!(
+        matches!(&got[..], [ClientMessage::Response(_, ack)] if ack.contains("status=\"2\"")),
+        "{got:?}"
+    );
 }
 
 #[test]
 fn a_replacement_is_told_as_2_1_5_expects() {
     let mut kit = Kit::new();
     let (writer, reader) = (kit.connect("cib_rw", ROOT), kit.connect("cib_ro", CLUSTER));
-    kit.ask(
+    kit.call(
         reader,
         r#"<c cib_op="cib_notify" cib_notify_type="cib_refresh_notify" cib_notify_activate="1"/>"#,
     );
     let nodes = "<nodes><node id=\"1\" uname=\"a\"/></nodes>";
     let text = request("cib_replace", SYNC, "cib_section=\"nodes\"", nodes);
-    assert_eq!(code(&kit.ask(writer, &text)), Some(0));
+    assert_eq!(code(&kit.call(writer, &text)), Some(0));
     let got = kit.got(reader);
-    let [Got::Event(notice)] = &got[..] else { panic!("{got:?}") };
+    let [ClientMessage::Event(notice)] = &got[..] else { panic!("{got:?}") };
     let start = r#"<notify-replace t="cib_notify" subt="cib_refresh_notify" cib_op="cib_replace" cib_rc="0" cib_change_section="1"><cib-replace-generation><generation_tuple crm_feature_set="#;
     assert!(notice.starts_with(start), "{notice}");
     let text = request("cib_erase", SYNC, "", "");
-    assert_eq!(code(&kit.ask(writer, &text)), Some(0));
+    assert_eq!(code(&kit.call(writer, &text)), Some(0));
     let got = kit.got(reader);
     assert!(
-        matches!(&got[..], [Got::Event(n)] if n.contains("cib_change_section=\"7\"")),
+        matches!(&got[..], [ClientMessage::Event(n)] if n.contains("cib_change_section=\"7\"")),
         "{got:?}"
     );
 }
@@ -119,19 +125,18 @@ fn readers_change_nothing() {
     let mut kit = Kit::new();
     let (before, conn) = (kit.cib(), kit.connect("cib_ro", ROOT));
     let text = request("cib_modify", SYNC, "cib_section=\"crm_config\"", PROPERTY);
-    assert_eq!(code(&kit.ask(conn, &text)), Some(-13));
+    assert_eq!(code(&kit.call(conn, &text)), Some(-13));
     for name in ["cib_erase", "cib_bump", "cib_sync", "cib_slave", "cib_shutdown_req"] {
-        assert_eq!(code(&kit.ask(conn, &request(name, SYNC, "", ""))), Some(-13), "{name}");
+        assert_eq!(code(&kit.call(conn, &request(name, SYNC, "", ""))), Some(-13), "{name}");
     }
     assert_eq!(kit.cib(), before);
-    // Members of the cluster's group may change what ACLs let them, but not who
-    // is the primary.
+    // A member of the cluster group may change what the ACLs allow, but not the primary role.
     let conn = kit.connect("cib_rw", MEMBER);
-    assert_eq!(code(&kit.ask(conn, &request("cib_slave", SYNC, "", ""))), Some(-13));
+    assert_eq!(code(&kit.call(conn, &request("cib_slave", SYNC, "", ""))), Some(-13));
     assert!(kit.based.is_primary());
     let conn = kit.connect("cib_rw", CLUSTER);
-    assert_eq!(code(&kit.ask(conn, &request("cib_slave", SYNC, "", ""))), Some(0));
-    assert_eq!(code(&kit.ask(conn, &request("cib_ismaster", SYNC, "", ""))), Some(-1));
+    assert_eq!(code(&kit.call(conn, &request("cib_slave", SYNC, "", ""))), Some(0));
+    assert_eq!(code(&kit.call(conn, &request("cib_ismaster", SYNC, "", ""))), Some(-1));
 }
 
 #[test]
@@ -143,7 +148,7 @@ fn who_connected_to_read_changes_nothing() {
 fn a_dry_run_changes_nothing_and_tells_nobody() {
     let mut kit = Kit::new();
     let (writer, reader) = (kit.connect("cib_rw", ROOT), kit.connect("cib_ro", CLUSTER));
-    kit.ask(
+    kit.call(
         reader,
         r#"<c cib_op="cib_notify" cib_notify_type="cib_diff_notify" cib_notify_activate="1"/>"#,
     );
@@ -171,12 +176,12 @@ fn what_is_no_message_is_refused() {
         kit.send(conn, Flags::CLIENT_RESPONSE, bad);
         let got = kit.got(conn);
         assert!(
-            matches!(&got[..], [Got::Response(_, n)] if n.starts_with("<nack") && n.contains("status=\"76\"")),
+            matches!(&got[..], [ClientMessage::Response(_, n)] if n.starts_with("<nack") && n.contains("status=\"76\"")),
             "{got:?}"
         );
     }
-    // It goes on being served.
-    assert_eq!(code(&kit.ask(conn, &request("noop", SYNC, "", ""))), Some(0));
+    // The connection stays usable.
+    assert_eq!(code(&kit.call(conn, &request("noop", SYNC, "", ""))), Some(0));
 }
 
 #[test]
@@ -203,35 +208,35 @@ fn an_answer_that_does_not_fit_says_so() {
             "<crm_config><cluster_property_set id=\"s{set}\">{pairs}</cluster_property_set></crm_config>"
         );
         let text = request("cib_modify", SYNC, "cib_section=\"crm_config\"", &data);
-        assert_eq!(code(&kit.ask(conn, &text)), Some(0));
+        assert_eq!(code(&kit.call(conn, &text)), Some(0));
     }
-    assert_eq!(code(&kit.ask(conn, &request("cib_query", SYNC, "", ""))), Some(-90));
+    assert_eq!(code(&kit.call(conn, &request("cib_query", SYNC, "", ""))), Some(-90));
 }
 
-fn slow_clients_are_given_up() {
+fn slow_clients_are_evicted() {
     let mut kit = Kit::new();
     let (slow, daemon) = (kit.connect("cib_ro", ROOT), kit.connect("cib_ro", CLUSTER));
-    kit.ask(
+    kit.call(
         daemon,
         r#"<c cib_op="register" cib_clientname="pacemaker-controld" cib_callopt="4096"/>"#,
     );
     kit.input(Input::Blocked(slow));
-    assert_eq!(kit.got(slow), [Got::Closed]);
+    assert_eq!(kit.got(slow), [ClientMessage::Closed]);
     kit.input(Input::Blocked(daemon));
     assert_eq!(kit.got(daemon), []);
-    // Who is no daemon does not become one by its name.
-    let liar = kit.connect("cib_ro", MEMBER);
-    kit.ask(
-        liar,
+    // A daemon's name does not make an unprivileged client a daemon.
+    let impostor = kit.connect("cib_ro", MEMBER);
+    kit.call(
+        impostor,
         r#"<c cib_op="register" cib_clientname="pacemaker-controld" cib_callopt="4096"/>"#,
     );
-    kit.input(Input::Blocked(liar));
-    assert_eq!(kit.got(liar), [Got::Closed]);
+    kit.input(Input::Blocked(impostor));
+    assert_eq!(kit.got(impostor), [ClientMessage::Closed]);
 }
 
 #[test]
 fn a_client_that_does_not_read_is_given_up() {
-    slow_clients_are_given_up();
+    slow_clients_are_evicted();
 }
 
 #[test]
@@ -241,72 +246,77 @@ fn a_cib_that_cannot_be_used_is_said_so() {
     let mut kit = Kit::on(&cib, |_| {});
     assert!(kit.logged("cannot be used"));
     let conn = kit.connect("cib_rw", ROOT);
-    let got = kit.ask(conn, &request("cib_query", SYNC, "cib_section=\"nodes\"", ""));
+    let got = kit.call(conn, &request("cib_query", SYNC, "cib_section=\"nodes\"", ""));
     assert_eq!(code(&got), Some(-203));
-    assert!(matches!(&got[..], [Got::Response(_, text)] if text.contains("<cib_calldata><cib ")));
-    assert_eq!(code(&kit.ask(conn, &request("cib_bump", SYNC, "", ""))), Some(-203));
+    assert!(
+        matches!(&got[..], [ClientMessage::Response(_, text)] if text.contains("<cib_calldata><cib "))
+    );
+    assert_eq!(code(&kit.call(conn, &request("cib_bump", SYNC, "", ""))), Some(-203));
 }
 
 #[cfg(debug_assertions)]
 pub(super) const RULES: &[fn()] =
-    &[readers_change_nothing, slow_clients_are_given_up, a_listener_is_told_what_he_may_see];
+    &[readers_change_nothing, slow_clients_are_evicted, notifications_are_filtered];
 
-/// alice's groups may read the configuration but for one value.
+/// alice's group may read `crm_config`, except for one value.
 pub(super) const RESTRICTED: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="9" num_updates="0" admin_epoch="0"><configuration><crm_config><cluster_property_set id="o"><nvpair id="o-1" name="enable-acl" value="true"/><nvpair id="o-2" name="secret" value="swordfish"/></cluster_property_set></crm_config><nodes/><resources/><constraints/><acls><acl_group id="staff"><role id="r"/></acl_group><acl_role id="r"><acl_permission id="r-1" kind="read" xpath="//crm_config"/><acl_permission id="r-2" kind="deny" xpath="//nvpair[@name='secret']"/></acl_role></acls></configuration><status/></cib>"#;
 
-fn a_listener_is_told_what_he_may_see() {
+fn notifications_are_filtered() {
     let mut kit = Kit::new();
     let root = kit.connect("cib_rw", ROOT);
-    assert_eq!(code(&kit.ask(root, &request("cib_replace", SYNC, "", RESTRICTED))), Some(0));
+    assert_eq!(code(&kit.call(root, &request("cib_replace", SYNC, "", RESTRICTED))), Some(0));
     let (alice, bob, daemon) = (
         kit.connect("cib_ro", MEMBER),
         kit.connect("cib_ro", 4000),
         kit.connect("cib_ro", CLUSTER),
     );
-    // Her groups count in what she asks as well.
-    let got = kit.ask(alice, &request("cib_query", SYNC, "", ""));
-    let [Got::Response(_, text)] = &got[..] else { panic!("{got:?}") };
+    // Group permissions apply to queries too.
+    let got = kit.call(alice, &request("cib_query", SYNC, "", ""));
+    let [ClientMessage::Response(_, text)] = &got[..] else { panic!("{got:?}") };
     assert!(text.contains("enable-acl") && !text.contains("swordfish"), "{text}");
-    assert_eq!(code(&kit.ask(bob, &request("cib_query", SYNC, "", ""))), Some(-13));
-    // A digest of all would tell her whether she guesses the rest.
+    assert_eq!(code(&kit.call(bob, &request("cib_query", SYNC, "", ""))), Some(-13));
+    // A digest of the whole CIB would let a restricted user test guesses.
     for (conn, expected) in [(alice, -13), (bob, -13), (daemon, 0)] {
-        assert_eq!(code(&kit.ask(conn, &request("ping", SYNC, "", ""))), Some(expected));
+        assert_eq!(code(&kit.call(conn, &request("ping", SYNC, "", ""))), Some(expected));
     }
     for conn in [alice, bob, daemon] {
         let text =
             r#"<c cib_op="cib_notify" cib_notify_type="cib_diff_notify" cib_notify_activate="1"/>"#;
-        kit.ask(conn, text);
+        kit.call(conn, text);
     }
     let mut change = |data: &str| {
         let set = format!(
             "<crm_config><cluster_property_set id=\"o\">{data}</cluster_property_set></crm_config>"
         );
         let text = request("cib_modify", SYNC, "cib_section=\"crm_config\"", &set);
-        assert_eq!(code(&kit.ask(root, &text)), Some(0));
-        let told = |conn| match &kit.got(conn)[..] {
-            [Got::Event(text)] => Some(text.clone()),
+        assert_eq!(code(&kit.call(root, &text)), Some(0));
+        let notification = |conn| match &kit.got(conn)[..] {
+            [ClientMessage::Event(text)] => Some(text.clone()),
             [] => None,
             other => panic!("{other:?}"),
         };
-        (told(alice), told(bob), told(daemon))
+        (notification(alice), notification(bob), notification(daemon))
     };
-    let (hers, his, theirs) = change("<nvpair id=\"o-2\" value=\"opensesame\"/>");
-    assert_eq!((hers, his), (None, None));
-    assert!(theirs.is_some_and(|text| text.contains("opensesame")));
-    let (hers, his, theirs) = change(
+    let (for_alice, for_bob, for_daemon) = change("<nvpair id=\"o-2\" value=\"opensesame\"/>");
+    assert_eq!((for_alice, for_bob), (None, None));
+    assert!(for_daemon.is_some_and(|text| text.contains("opensesame")));
+    let (for_alice, for_bob, for_daemon) = change(
         "<nvpair id=\"o-3\" name=\"new\" value=\"1\"/><nvpair id=\"o-4\" name=\"secret\" value=\"2nd\"/>",
     );
-    let hers = hers.expect("she is told");
-    assert!(hers.contains("<cib_update_result><diff") && hers.contains("o-3"), "{hers}");
+    let for_alice = for_alice.expect("she is told");
+    assert!(
+        for_alice.contains("<cib_update_result><diff") && for_alice.contains("o-3"),
+        "{for_alice}"
+    );
     for hidden in ["o-4", "2nd", "<cib_update>", "acl_", "o-2"] {
-        assert!(!hers.contains(hidden), "{hidden} in {hers}");
+        assert!(!for_alice.contains(hidden), "{hidden} in {for_alice}");
     }
-    assert!(his.is_none() && theirs.is_some_and(|text| text.contains("2nd")));
+    assert!(for_bob.is_none() && for_daemon.is_some_and(|text| text.contains("2nd")));
 }
 
 #[test]
 fn a_restricted_listener_is_told_what_he_may_see() {
-    a_listener_is_told_what_he_may_see();
+    notifications_are_filtered();
 }
 
 #[test]
@@ -316,8 +326,8 @@ fn a_cib_that_cannot_be_used_is_shown_to_who_may_see_it() {
     let mut kit = Kit::on(&cib, |_| {});
     let mut shown = |uid| {
         let conn = kit.connect("cib_rw", uid);
-        let got = kit.ask(conn, &request("cib_query", SYNC, "", ""));
-        let [Got::Response(_, text)] = &got[..] else { panic!("{got:?}") };
+        let got = kit.call(conn, &request("cib_query", SYNC, "", ""));
+        let [ClientMessage::Response(_, text)] = &got[..] else { panic!("{got:?}") };
         (text.contains("enable-acl"), text.contains("swordfish"))
     };
     assert_eq!(
@@ -326,14 +336,15 @@ fn a_cib_that_cannot_be_used_is_shown_to_who_may_see_it() {
     );
 }
 
-/// Of an upgrade's two answers the second may come when the client waits for
-/// something else.
+/// An upgrade's second reply may arrive while the client waits for another call.
 #[test]
 fn an_answer_goes_to_who_waits_for_it() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_rw", ROOT);
+    // The client is waiting for the reply from another node.
+    let query = crate::request::Request::parse(request("cib_query", SYNC, "", "").as_bytes());
+    let id = kit.based.clients.await_reply(conn, 9, &query.expect("XML"));
     let answer = |kit: &mut Kit, call: &str| {
-        let id = kit.based.clients.get(conn).map(|client| client.id.clone()).unwrap_or_default();
         let text = format!(
             "<cib-reply cib_op=\"cib_query\" cib_isreplyto=\"localhost\" cib_clientid=\"{id}\" \
              cib_callid=\"{call}\" cib_callopt=\"4096\" cib_rc=\"0\"/>"
@@ -341,11 +352,8 @@ fn an_answer_goes_to_who_waits_for_it() {
         kit.message("n2", &text);
         kit.got(conn)
     };
-    // It has asked for something that another node answers.
-    let waiting = crate::clients::session::Waiting { frame: 9, call: Some("5".into()) };
-    kit.based.sessions.get_mut(&conn).expect("there").waiting = Some(waiting);
     assert!(answer(&mut kit, "4").is_empty(), "nobody waits for it");
-    assert!(matches!(&answer(&mut kit, "5")[..], [Got::Response(9, _)]));
+    assert!(matches!(&answer(&mut kit, "5")[..], [ClientMessage::Response(9, _)]));
     assert!(answer(&mut kit, "5").is_empty(), "it has been answered");
 }
 
@@ -355,15 +363,15 @@ fn a_subscription_can_omit_the_controllers_history_updates() {
     let [controller, tool, all, some] = [(); 4].map(|()| kit.connect("cib_rw", ROOT));
     let notify =
         "<c cib_op='cib_notify' cib_notify_type='cib_diff_notify' cib_notify_activate='1'/>";
-    kit.ask(all, notify);
-    kit.ask(some, &notify.replace("/>", " systole_omit='history'/>"));
+    kit.call(all, notify);
+    kit.call(some, &notify.replace("/>", " systole_omit='history'/>"));
     let mut write = |conn, name: &str, join: &str, resource: &str| {
         let state = format!(
             "<status><node_state id='1' join='{join}'><lrm id='1'><lrm_resources>\
              <lrm_resource id='{resource}'/></lrm_resources></lrm></node_state></status>"
         );
         let header = format!("cib_section='status' cib_clientname='{name}'");
-        assert_eq!(code(&kit.ask(conn, &request("cib_modify", SYNC, &header, &state))), Some(0));
+        assert_eq!(code(&kit.call(conn, &request("cib_modify", SYNC, &header, &state))), Some(0));
         [all, some].map(|conn| kit.got(conn).len())
     };
     assert_eq!(write(controller, "crmd", "down", "a"), [1, 1]);

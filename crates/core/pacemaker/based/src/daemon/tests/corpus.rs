@@ -1,6 +1,6 @@
-//! The fuzz corpus: what clients and peers say, a line each, also mutated. The
-//! daemon goes on, its CIB stays one that the schema allows and does not go back,
-//! and who may not read a value does not get it.
+//! Runs the fuzz corpus and mutations of it. Each line is a message from a client or a peer. The
+//! daemon must not panic, its CIB must stay valid, its version must not decrease, and a restricted
+//! user must not receive a hidden value.
 
 use cib::Cib;
 use messaging::ipc::Flags;
@@ -9,7 +9,7 @@ use sansio::edge::Conn;
 use schema::Version;
 
 use super::clients::RESTRICTED;
-use super::kit::{Got, Kit, MEMBER, ROOT};
+use super::kit::{ClientMessage, Kit, MEMBER, ROOT};
 
 macro_rules! corpus {
     ($($name:literal),*) => {
@@ -20,15 +20,15 @@ macro_rules! corpus {
 
 const SECRET: &str = "swordfish";
 
-/// The daemon with a client of each kind, who answer as they come.
-struct Scene {
+/// A daemon with one client of each kind.
+struct Fixture {
     kit: Kit,
     root: Conn,
     reader: Conn,
     member: Conn,
 }
 
-impl Scene {
+impl Fixture {
     fn new() -> Self {
         let cib = Cib::parse(RESTRICTED.as_bytes()).expect("XML");
         let mut kit = Kit::on(cib.document(), |_| {});
@@ -37,52 +37,53 @@ impl Scene {
         Self { kit, root, reader, member }
     }
 
-    fn say(&mut self, line: &[u8]) {
+    fn send_line(&mut self, line: &[u8]) {
         let space = line.iter().position(|byte| *byte == b' ').unwrap_or(line.len());
-        let (who, text) = line.split_at(space);
+        let (sender, text) = line.split_at(space);
         let text = text.get(1..).unwrap_or_default();
-        // A NUL ends a text on its way.
+        // A NUL terminates the text of a message.
         let text = text.split(|byte| *byte == 0).next().unwrap_or_default();
         let before = self.kit.based.cib().version();
-        let wants = if text.len() % 2 == 0 { Flags::CLIENT_RESPONSE } else { Flags::NONE };
-        match who {
-            b"root" => self.kit.send(self.root, wants, text),
-            b"reader" => self.kit.send(self.reader, wants, text),
-            b"member" => self.kit.send(self.member, wants, text),
+        let flags = if text.len() % 2 == 0 { Flags::CLIENT_RESPONSE } else { Flags::NONE };
+        match sender {
+            b"root" => self.kit.send(self.root, flags, text),
+            b"reader" => self.kit.send(self.reader, flags, text),
+            b"member" => self.kit.send(self.member, flags, text),
             _ => self.kit.message("n2", &String::from_utf8_lossy(text)),
         }
         let cib = self.kit.based.cib();
         assert!(cib.version() >= before, "the version goes back");
     }
 
-    fn end(&self) {
+    fn assert_valid(&self) {
         let mut copy = self.kit.based.cib().clone();
         assert!(copy.validate(Version::new(3, 9)).is_ok(), "the schema does not allow it");
     }
 
-    /// Whether the last input let the member see what is hidden from her.
-    fn is_told(&self) -> bool {
+    /// Whether the last input revealed the hidden value to the restricted user.
+    fn has_leaked(&self) -> bool {
         self.kit.got(self.member).iter().any(|got| match got {
-            Got::Response(_, text) | Got::Event(text) => text.contains(SECRET),
-            Got::Closed => false,
+            ClientMessage::Response(_, text) | ClientMessage::Event(text) => text.contains(SECRET),
+            ClientMessage::Closed => false,
         })
     }
 }
 
-/// Plays a file; what only the member says tells her nothing.
+/// Runs a file. If all its messages come from the restricted user, the secret must stay hidden and
+/// unchanged.
 fn play(file: &[u8]) {
-    let mut scene = Scene::new();
+    let mut fixture = Fixture::new();
     let lines = || file.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
-    let hers = lines().all(|line| line.starts_with(b"member "));
+    let is_member_only = lines().all(|line| line.starts_with(b"member "));
     for line in lines() {
-        scene.say(line);
-        assert!(!(hers && scene.is_told()), "{}", String::from_utf8_lossy(line));
+        fixture.send_line(line);
+        assert!(!(is_member_only && fixture.has_leaked()), "{}", String::from_utf8_lossy(line));
     }
-    scene.end();
-    assert!(!hers || scene.kit.cib().contains(SECRET), "she changed what she may not");
+    fixture.assert_valid();
+    assert!(!is_member_only || fixture.kit.cib().contains(SECRET), "she changed what she may not");
 }
 
-/// A file with some bytes changed, left out, repeated, or taken from elsewhere.
+/// A file with some bytes changed, removed, repeated or inserted.
 fn mutated(file: &[u8], rng: &mut Rng) -> Vec<u8> {
     let mut bytes = file.to_vec();
     let at = |rng: &mut Rng, len: usize| usize::try_from(rng.below(len.max(1) as u64)).unwrap_or(0);
@@ -98,15 +99,15 @@ fn mutated(file: &[u8], rng: &mut Rng) -> Vec<u8> {
                 bytes.splice(other.min(bytes.len())..other.min(bytes.len()), part);
             }
             3 => {
-                let words = WORDS[at(rng, WORDS.len())];
-                bytes.splice(one..one, words.bytes());
+                let token = TOKENS[at(rng, TOKENS.len())];
+                bytes.splice(one..one, token.bytes());
             }
             4 => {
-                let words = WORDS[at(rng, WORDS.len())];
-                bytes.splice(from..to, words.bytes());
+                let token = TOKENS[at(rng, TOKENS.len())];
+                bytes.splice(from..to, token.bytes());
             }
             5 => {
-                // One quoted value for another.
+                // Replace one quoted value with another.
                 let text = String::from_utf8_lossy(&bytes).into_owned();
                 let values: Vec<&str> = text.split('"').skip(1).step_by(2).collect();
                 if !values.is_empty() {
@@ -120,7 +121,7 @@ fn mutated(file: &[u8], rng: &mut Rng) -> Vec<u8> {
     bytes
 }
 
-const WORDS: [&str; 24] = [
+const TOKENS: [&str; 24] = [
     "cib",
     "status",
     "all",

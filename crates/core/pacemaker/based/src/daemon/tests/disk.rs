@@ -1,5 +1,4 @@
-//! A daemon and its disk: what waits for it, what does not, and what is there
-//! after a loss of power.
+//! Persistence: which requests wait for the disk, and what survives a power loss.
 
 use std::time::Duration;
 
@@ -7,7 +6,7 @@ use cib_store::text;
 use sansio::edge::{Conn, Input, Output};
 use testkit::disk::{Folder, FolderFaults};
 
-use super::kit::{CLUSTER, Got, Kit, PROPERTY, ROOT, SYNC, code, request};
+use super::kit::{CLUSTER, ClientMessage, Kit, PROPERTY, ROOT, SYNC, code, request};
 
 const ENOSPC: i32 = -28;
 const EIO: i32 = -5;
@@ -18,32 +17,32 @@ fn property(value: &str) -> String {
     request("cib_modify", SYNC, "cib_section=\"crm_config\"", &data)
 }
 
-/// A change of the status, another one for each number.
+/// A status change that differs for each number.
 fn state(number: u32) -> String {
     let data = STATE.replace("\"a\"", &format!("\"a{number}\""));
     request("cib_modify", SYNC, "cib_section=\"status\"", &data)
 }
 
-/// A connection of one of the cluster's daemons.
+/// Connects as a cluster daemon.
 fn daemon(kit: &mut Kit) -> Conn {
     let conn = kit.connect("cib_rw", CLUSTER);
     let text = r#"<c cib_op="register" cib_clientname="pacemaker-controld" cib_callopt="4096"/>"#;
-    kit.ask(conn, text);
+    kit.call(conn, text);
     conn
 }
 
-/// A daemon whose configuration has something in it, with all of it in `cib.xml`.
+/// A daemon with a non-empty configuration, all of which is in `cib.xml`.
 fn configured() -> (Kit, Conn) {
     let mut kit = Kit::on_disk();
     let conn = kit.connect("cib_rw", ROOT);
-    assert_eq!(code(&kit.ask(conn, &property("0"))), Some(0));
+    assert_eq!(code(&kit.call(conn, &property("0"))), Some(0));
     kit.pass(Duration::from_secs(1));
     assert!(journal(&kit.folder).is_none());
     kit.passes_checks = true;
     (kit, conn)
 }
 
-/// The same, with test writes that reach the disk.
+/// Like [`configured`], but test writes reach the simulated disk.
 fn checking() -> (Kit, Conn) {
     let (mut kit, conn) = configured();
     kit.passes_checks = false;
@@ -54,48 +53,48 @@ fn journal(folder: &Folder) -> Option<&[u8]> {
     folder.content("cib.journal")
 }
 
-/// What the file of the configuration as it is now would hold.
+/// The content that `cib.xml` would have for the current configuration.
 fn file(kit: &Kit) -> Vec<u8> {
     text::base_text(kit.based.cib().document()).text
 }
 
-/// What a daemon runs on that is started on these files.
+/// The configuration that a daemon loads from these files.
 fn started_on(folder: Folder) -> Vec<u8> {
     file(&Kit::in_folder(folder, |_| {}))
 }
 
-/// How often the last inputs were said this.
-fn said(kit: &Kit, part: &str) -> usize {
-    let is_it =
+/// How many log lines of the last input contain this text.
+fn count_logged(kit: &Kit, part: &str) -> usize {
+    let is_match =
         |output: &&Output<_>| matches!(output, Output::Log { text, .. } if text.contains(part));
-    kit.last.iter().filter(is_it).count()
+    kit.last.iter().filter(is_match).count()
 }
 
 fn answers_wait_for_the_disk() {
     let (mut kit, one) = configured();
     let (two, three) = (kit.connect("cib_rw", ROOT), kit.connect("cib_rw", ROOT));
     kit.hangs = true;
-    assert_eq!(kit.ask(one, &property("a")), []);
-    // These wait for the sync after the one that is under way, together.
-    assert_eq!(kit.ask(two, &property("b")), []);
-    assert_eq!(kit.ask(three, &property("c")), []);
-    // What is so already is not safer than the change that made it so.
+    assert_eq!(kit.call(one, &property("a")), []);
+    // These two share the sync that follows the one in flight.
+    assert_eq!(kit.call(two, &property("b")), []);
+    assert_eq!(kit.call(three, &property("c")), []);
+    // A request that changes nothing waits for the earlier change that it repeats.
     let four = kit.connect("cib_rw", ROOT);
-    assert_eq!(kit.ask(four, &property("c")), []);
-    // What is no change of the configuration does not wait, nor do daemons.
+    assert_eq!(kit.call(four, &property("c")), []);
+    // A status change does not wait.
     let five = kit.connect("cib_rw", ROOT);
-    assert_eq!(code(&kit.ask(five, &state(1))), Some(0));
+    assert_eq!(code(&kit.call(five, &state(1))), Some(0));
     kit.last.clear();
-    assert!(kit.answer());
+    assert!(kit.complete_next());
     assert_eq!(code(&kit.got(one)), Some(0));
     assert_eq!([kit.got(two), kit.got(three), kit.got(four)], [vec![], vec![], vec![]]);
     kit.last.clear();
-    assert!(kit.answer());
+    assert!(kit.complete_next());
     for conn in [two, three, four] {
         assert_eq!(code(&kit.got(conn)), Some(0));
     }
-    // Nothing else was asked of the disk meanwhile.
-    assert!(!kit.answer());
+    // There were no other disk operations.
+    assert!(!kit.complete_next());
 }
 
 #[test]
@@ -107,11 +106,11 @@ fn a_client_is_answered_when_the_disk_has_its_change() {
 fn a_client_that_has_gone_is_not_answered() {
     let (mut kit, one) = configured();
     kit.hangs = true;
-    assert_eq!(kit.ask(one, &property("a")), []);
+    assert_eq!(kit.call(one, &property("a")), []);
     kit.input(Input::Closed { conn: one, why: "it ended".into() });
     kit.last.clear();
-    assert!(kit.answer());
-    assert_eq!((kit.got(one), said(&kit, "answer")), (vec![], 0));
+    assert!(kit.complete_next());
+    assert_eq!((kit.got(one), count_logged(&kit, "answer")), (vec![], 0));
 }
 
 /// Requests of many kinds, each of which changes the configuration.
@@ -146,10 +145,10 @@ fn what_was_acknowledged_is_there_after_any_loss_of_power() {
     let (mut kit, one) = configured();
     for (at, text) in requests().iter().enumerate() {
         let before = kit.version();
-        assert_eq!(code(&kit.ask(one, text)), Some(0), "{text}");
+        assert_eq!(code(&kit.call(one, text)), Some(0), "{text}");
         assert_ne!(kit.version(), before, "{text}");
-        assert_eq!(code(&kit.ask(one, &state(u32::try_from(at).expect("few")))), Some(0));
-        // To the last byte, who changed it and when included.
+        assert_eq!(code(&kit.call(one, &state(u32::try_from(at).expect("few")))), Some(0));
+        // The files are identical, including the stamps.
         for left in kit.folder.after_power_loss() {
             assert_eq!(
                 String::from_utf8(started_on(left)),
@@ -172,10 +171,10 @@ fn a_change_costs_the_disk_its_patch() {
         "<crm_config><cluster_property_set id=\"s\">{many}</cluster_property_set></crm_config>"
     );
     let text = request("cib_modify", SYNC, "cib_section=\"crm_config\"", &all);
-    assert_eq!(code(&kit.ask(one, &text)), Some(0));
+    assert_eq!(code(&kit.call(one, &text)), Some(0));
     kit.pass(Duration::from_secs(1));
     for value in 0..10 {
-        assert_eq!(code(&kit.ask(one, &property(&format!("x{value}")))), Some(0));
+        assert_eq!(code(&kit.call(one, &property(&format!("x{value}")))), Some(0));
     }
     let len = journal(&kit.folder).map_or(0, <[u8]>::len);
     assert!((1..20_000).contains(&len), "{len} bytes for 10 changes of one value");
@@ -184,14 +183,14 @@ fn a_change_costs_the_disk_its_patch() {
 #[test]
 fn the_end_leaves_no_journal() {
     let (mut kit, one) = configured();
-    assert_eq!(code(&kit.ask(one, &property("a"))), Some(0));
+    assert_eq!(code(&kit.call(one, &property("a"))), Some(0));
     assert!(journal(&kit.folder).is_some());
     let last = file(&kit);
     kit.hangs = true;
     kit.input(Input::Stop);
     let ends = |kit: &Kit| kit.last.iter().any(|o| matches!(o, Output::Exit { code: 0 }));
     assert!(!ends(&kit), "the file is not written yet");
-    while kit.answer() {}
+    while kit.complete_next() {}
     assert!(ends(&kit));
     assert_eq!(kit.folder.content("cib.xml"), Some(&last[..]));
     assert!(journal(&kit.folder).is_none());
@@ -213,13 +212,13 @@ fn the_first_change_on_a_full_disk_is_refused_without_taking_effect() {
     kit.folder.faults.full = true;
     // Failed test writes do not use up the allowance.
     for _ in 0..30 {
-        assert_eq!(code(&kit.ask(one, &property("a"))), Some(ENOSPC));
-        assert_eq!(said(&kit, "was refused: /cib is not writable: the disk is full"), 1);
+        assert_eq!(code(&kit.call(one, &property("a"))), Some(ENOSPC));
+        assert_eq!(count_logged(&kit, "was refused: /cib is not writable: the disk is full"), 1);
     }
     assert_eq!(kit.cib(), before);
-    assert_eq!(code(&kit.ask(one, &state(1))), Some(0));
+    assert_eq!(code(&kit.call(one, &state(1))), Some(0));
     kit.folder.faults.full = false;
-    assert_eq!(code(&kit.ask(one, &property("a"))), Some(0));
+    assert_eq!(code(&kit.call(one, &property("a"))), Some(0));
 }
 
 #[test]
@@ -227,14 +226,14 @@ fn a_frozen_disk_refuses_the_first_change_and_a_slow_one_accepts_the_retry() {
     let (mut kit, one) = checking();
     let before = kit.cib();
     kit.hangs = true;
-    assert_eq!(kit.ask(one, &property("a")), []);
+    assert_eq!(kit.call(one, &property("a")), []);
     kit.pass(Duration::from_secs(5));
     assert_eq!(code(&kit.got(one)), Some(EIO));
-    while kit.answer() {}
+    while kit.complete_next() {}
     assert_eq!(kit.cib(), before);
-    assert_eq!(kit.ask(one, &property("a")), []);
+    assert_eq!(kit.call(one, &property("a")), []);
     kit.pass(Duration::from_secs(6));
-    while kit.answer() {}
+    while kit.complete_next() {}
     assert_eq!(code(&kit.got(one)), Some(0));
 }
 
@@ -250,9 +249,9 @@ fn a_delayed_change_is_never_overtaken_by_a_later_one() {
     kit.input(Input::Closed { conn: one, why: "it exited".into() });
     assert!(kit.cib().contains("value=\"second\""));
     let two = kit.connect("cib_rw", ROOT);
-    assert_eq!(kit.ask(two, &property("interrupted")), []);
+    assert_eq!(kit.call(two, &property("interrupted")), []);
     kit.input(Input::Closed { conn: two, why: "it was killed".into() });
-    while kit.answer() {}
+    while kit.complete_next() {}
     assert!(kit.cib().contains("value=\"second\""));
 }
 
@@ -260,10 +259,10 @@ fn a_delayed_change_is_never_overtaken_by_a_later_one() {
 fn a_burst_gets_ten_test_writes_in_a_second() {
     let (mut kit, one) = checking();
     for value in 1..=10 {
-        assert_eq!(code(&kit.ask(one, &property(&value.to_string()))), Some(0));
+        assert_eq!(code(&kit.call(one, &property(&value.to_string()))), Some(0));
     }
     kit.hangs = true;
-    assert_eq!(kit.ask(one, &property("unchecked")), []);
+    assert_eq!(kit.call(one, &property("unchecked")), []);
     assert!(kit.cib().contains("unchecked"));
 }
 
@@ -271,10 +270,10 @@ fn a_burst_gets_ten_test_writes_in_a_second() {
 fn full() -> (Kit, Conn) {
     let (mut kit, one) = configured();
     kit.folder.faults.full = true;
-    assert_eq!(code(&kit.ask(one, &property("unsaved"))), Some(ENOSPC));
-    assert_eq!(said(&kit, "took effect but could not be saved"), 1);
-    assert_eq!(said(&kit, "the disk is full"), 1);
-    assert_eq!(said(&kit, "Free some space"), 1, "{:?}", kit.last);
+    assert_eq!(code(&kit.call(one, &property("unsaved"))), Some(ENOSPC));
+    assert_eq!(count_logged(&kit, "took effect but could not be saved"), 1);
+    assert_eq!(count_logged(&kit, "the disk is full"), 1);
+    assert_eq!(count_logged(&kit, "Free some space"), 1, "{:?}", kit.last);
     (kit, one)
 }
 
@@ -283,35 +282,35 @@ fn a_full_disk_takes_no_changes_of_clients() {
     let two = kit.connect("cib_rw", ROOT);
     let before = kit.version();
     for text in &requests()[1..] {
-        // However it is phrased.
+        // This request would change nothing, because its resource was never created.
         if text.contains("\"a\"") && text.contains("delete") {
             continue;
         }
-        assert_eq!(code(&kit.ask(two, text)), Some(ENOSPC), "{text}");
+        assert_eq!(code(&kit.call(two, text)), Some(ENOSPC), "{text}");
     }
     assert_eq!(kit.version(), before, "nobody has heard of it");
-    assert_eq!(said(&kit, "Configuration changes cannot be saved"), 0, "it is said once");
-    // Questions, dry runs and changes of the status go on.
-    assert_eq!(code(&kit.ask(two, &request("cib_query", SYNC, "", ""))), Some(0));
+    assert_eq!(count_logged(&kit, "Configuration changes cannot be saved"), 0, "it is said once");
+    // Queries, dry runs and status changes proceed.
+    assert_eq!(code(&kit.call(two, &request("cib_query", SYNC, "", ""))), Some(0));
     let dry = property("dry").replace("cib_callopt=\"4096\"", "cib_callopt=\"4608\"");
     kit.send(two, messaging::ipc::Flags::CLIENT_RESPONSE, dry.as_bytes());
     assert_eq!(code(&kit.got(two)), Some(0));
-    assert_eq!(code(&kit.ask(two, &state(1))), Some(0));
-    // What peers change is performed.
+    assert_eq!(code(&kit.call(two, &state(1))), Some(0));
+    // A peer's change is executed.
     kit.message("n2", &property("theirs"));
     assert!(kit.cib().contains("theirs"));
-    // What was refused for another reason still is.
+    // An invalid request still gets its own error.
     let invalid = request("cib_create", SYNC, "cib_section=\"resources\"", "<primitive id=\"p\"/>");
-    assert_eq!(code(&kit.ask(two, &invalid)), Some(-203));
+    assert_eq!(code(&kit.call(two, &invalid)), Some(-203));
     kit.pass(Duration::from_secs(2));
     assert_eq!(kit.got(one), []);
-    // The disk has room again: a new file has everything.
+    // When the disk has room again, a new `cib.xml` gets all changes.
     kit.folder.faults = FolderFaults::default();
     kit.pass(Duration::from_secs(2));
-    assert_eq!((kit.got(one), said(&kit, "are being saved in /cib again")), (vec![], 1));
+    assert_eq!((kit.got(one), count_logged(&kit, "are being saved in /cib again")), (vec![], 1));
     let last = file(&kit);
     assert!(kit.folder.after_power_loss().into_iter().all(|left| started_on(left) == last));
-    assert_eq!(code(&kit.ask(two, &property("b"))), Some(0));
+    assert_eq!(code(&kit.call(two, &property("b"))), Some(0));
 }
 
 #[test]
@@ -323,11 +322,11 @@ fn a_full_disk_takes_no_changes_until_it_has_room() {
 fn a_request_that_changes_nothing_does_not_hang_on_a_full_disk() {
     let (mut kit, _) = full();
     let two = kit.connect("cib_rw", ROOT);
-    let by_xpath = SYNC | cib::CallOptions::XPATH.0;
+    let by_xpath = SYNC | cib::CallOptions::XPATH.bits();
     let absent = request("cib_delete", by_xpath, "cib_section=\"//node_state[@id='9']\"", "");
-    assert_eq!(code(&kit.ask(two, &absent)), Some(0));
-    // This value is in force, but it is not on disk.
-    assert_eq!(code(&kit.ask(two, &property("unsaved"))), Some(ENOSPC));
+    assert_eq!(code(&kit.call(two, &absent)), Some(0));
+    // This value is in effect, but it is not on disk.
+    assert_eq!(code(&kit.call(two, &property("unsaved"))), Some(ENOSPC));
 }
 
 #[test]
@@ -339,8 +338,8 @@ fn a_start_on_a_full_disk_serves_the_status() {
     let mut kit = Kit::in_folder(folder, |config| config.files.writes = true);
     assert!(kit.logged("successfully started"));
     let conn = kit.connect("cib_rw", ROOT);
-    assert_eq!(code(&kit.ask(conn, &property("a"))), Some(ENOSPC));
-    assert_eq!(code(&kit.ask(conn, &state(1))), Some(0));
+    assert_eq!(code(&kit.call(conn, &property("a"))), Some(ENOSPC));
+    assert_eq!(code(&kit.call(conn, &state(1))), Some(0));
 }
 
 #[test]
@@ -350,27 +349,27 @@ fn changes_are_refused_if_the_start_could_not_set_a_damaged_file_aside() {
     folder.faults.fail_name = true;
     let mut kit = Kit::in_folder(folder, |config| config.files.writes = true);
     let (conn, daemon) = (kit.connect("cib_rw", ROOT), daemon(&mut kit));
-    assert_eq!(code(&kit.ask(conn, &property("a"))), Some(EIO));
-    assert_eq!(code(&kit.ask(conn, &state(1))), Some(0));
-    assert_eq!(code(&kit.ask(daemon, &property("b"))), Some(0));
+    assert_eq!(code(&kit.call(conn, &property("a"))), Some(EIO));
+    assert_eq!(code(&kit.call(conn, &state(1))), Some(0));
+    assert_eq!(code(&kit.call(daemon, &property("b"))), Some(0));
 }
 
 fn daemons_do_not_depend_on_the_disk() {
     let (mut kit, one) = configured();
     let daemon = daemon(&mut kit);
     kit.hangs = true;
-    assert_eq!(kit.ask(one, &property("a")), []);
-    assert_eq!(code(&kit.ask(daemon, &property("b"))), Some(0), "it does not wait");
+    assert_eq!(kit.call(one, &property("a")), []);
+    assert_eq!(code(&kit.call(daemon, &property("b"))), Some(0), "it does not wait");
     let (mut kit, _) = full();
     let daemon = self::daemon(&mut kit);
-    assert_eq!(code(&kit.ask(daemon, &property("c"))), Some(0), "it is not refused");
-    // A client of that name is no daemon.
-    let liar = kit.connect("cib_rw", super::kit::MEMBER);
-    kit.ask(
-        liar,
+    assert_eq!(code(&kit.call(daemon, &property("c"))), Some(0), "it is not refused");
+    // An unprivileged client with a daemon's name is not exempt.
+    let impostor = kit.connect("cib_rw", super::kit::MEMBER);
+    kit.call(
+        impostor,
         r#"<c cib_op="register" cib_clientname="pacemaker-controld" cib_callopt="4096"/>"#,
     );
-    assert_eq!(code(&kit.ask(liar, &property("d"))), Some(ENOSPC));
+    assert_eq!(code(&kit.call(impostor, &property("d"))), Some(ENOSPC));
 }
 
 #[test]
@@ -383,19 +382,19 @@ fn a_silent_disk_is_like_a_failing_one() {
     let (mut kit, one) = configured();
     let two = kit.connect("cib_rw", ROOT);
     kit.hangs = true;
-    assert_eq!(kit.ask(one, &property("a")), []);
+    assert_eq!(kit.call(one, &property("a")), []);
     kit.pass(Duration::from_millis(4900));
-    assert_eq!(kit.ask(two, &property("b")), []);
+    assert_eq!(kit.call(two, &property("b")), []);
     kit.pass(Duration::from_millis(200));
-    assert_eq!(said(&kit, "has not responded for 5 s"), 1);
+    assert_eq!(count_logged(&kit, "has not responded for 5 s"), 1);
     let three = kit.connect("cib_rw", ROOT);
-    assert_eq!(code(&kit.ask(three, &property("c"))), Some(EIO));
-    assert_eq!(code(&kit.ask(three, &state(1))), Some(0));
+    assert_eq!(code(&kit.call(three, &property("c"))), Some(EIO));
+    assert_eq!(code(&kit.call(three, &state(1))), Some(0));
     kit.hangs = false;
     kit.last.clear();
-    while kit.answer() {}
+    while kit.complete_next() {}
     assert_eq!((code(&kit.got(one)), code(&kit.got(two))), (Some(0), Some(0)));
-    assert_eq!(code(&kit.ask(three, &property("c"))), Some(0));
+    assert_eq!(code(&kit.call(three, &property("c"))), Some(0));
 }
 
 #[test]
@@ -405,28 +404,36 @@ fn a_start_chooses_among_what_it_finds() {
     let one = kit.connect("cib_rw", ROOT);
     let resource = r#"<primitive id="r" class="ocf" provider="pacemaker" type="Dummy"/>"#;
     let create = request("cib_create", SYNC, "cib_section=\"resources\"", resource);
-    assert_eq!(code(&kit.ask(one, &create)), Some(0));
+    assert_eq!(code(&kit.call(one, &create)), Some(0));
     kit.pass(Duration::from_secs(1));
-    assert_eq!(code(&kit.ask(one, &property("second"))), Some(0));
+    assert_eq!(code(&kit.call(one, &property("second"))), Some(0));
     kit.pass(Duration::from_secs(1));
     let good = kit.folder.clone();
     let last = file(&kit);
     let archived = good.content("cib-2.raw").expect("what it was before").to_vec();
-    let begun = |change: &dyn Fn(&mut Folder)| {
+    let start_with = |change: &dyn Fn(&mut Folder)| {
         let mut folder = good.clone();
         change(&mut folder);
         let kit = Kit::in_folder(folder, |config| config.files.writes = true);
         let is_aside = kit.folder.files().any(|(name, _)| name.starts_with("cib.auto."));
         (file(&kit) == last, file(&kit) == archived, is_aside)
     };
-    assert_eq!(begun(&|_| {}), (true, false, false));
-    assert_eq!(begun(&|folder| folder.take("cib.xml.sig")), (true, false, false), "a restored one");
-    assert_eq!(begun(&|folder| folder.put("cib.xml", b"")), (false, true, true), "empty");
+    assert_eq!(start_with(&|_| {}), (true, false, false));
+    assert_eq!(
+        start_with(&|folder| folder.take("cib.xml.sig")),
+        (true, false, false),
+        "a restored one"
+    );
+    assert_eq!(start_with(&|folder| folder.put("cib.xml", b"")), (false, true, true), "empty");
     let torn = last[..last.len() / 2].to_vec();
-    assert_eq!(begun(&|folder| folder.put("cib.xml", &torn)), (false, true, true), "torn");
+    assert_eq!(start_with(&|folder| folder.put("cib.xml", &torn)), (false, true, true), "torn");
     let tampered = String::from_utf8_lossy(&last).replace("second", "2nd");
     let tampered = tampered.as_bytes();
-    assert_eq!(begun(&|folder| folder.put("cib.xml", tampered)), (false, true, true), "tampered");
+    assert_eq!(
+        start_with(&|folder| folder.put("cib.xml", tampered)),
+        (false, true, true),
+        "tampered"
+    );
     let kit = Kit::in_folder(Folder::new(), |config| config.files.writes = true);
     assert_eq!(kit.version(), "0.0.0");
 }
@@ -444,7 +451,7 @@ fn a_file_that_the_schema_refuses_stays_as_it_is() {
         kit.logged("CIB does not validate: validation against schema ") && kit.logged("nonsense")
     );
     let conn = kit.connect("cib_rw", ROOT);
-    assert_eq!(code(&kit.ask(conn, &property("a"))), Some(-203));
+    assert_eq!(code(&kit.call(conn, &property("a"))), Some(-203));
     kit.input(Input::Stop);
     assert!(kit.last.iter().any(|o| matches!(o, Output::Exit { code: 0 })));
     assert_eq!(kit.folder.files().count(), 1);
@@ -461,9 +468,9 @@ fn two_that_wait_on_one_connection_are_both_answered() {
         assert_eq!(kit.got(one), []);
     }
     kit.last.clear();
-    while kit.answer() {}
+    while kit.complete_next() {}
     let got = kit.got(one);
-    assert!(matches!(&got[..], [Got::Event(_), Got::Event(_)]), "{got:?}");
+    assert!(matches!(&got[..], [ClientMessage::Event(_), ClientMessage::Event(_)]), "{got:?}");
 }
 
 #[cfg(debug_assertions)]

@@ -1,22 +1,22 @@
-//! What nobody should send: refused with the reference's code, and the CIB is
-//! what it was.
+//! Malicious and malformed requests. They are refused with upstream's codes, and leave the CIB
+//! unchanged.
 
 use messaging::ipc::{Codec, Flags};
 use sansio::edge::{Channel, Conn, Frame, Input};
 
 use super::clients::RESTRICTED;
-use super::kit::{Got, Kit, MEMBER, PROPERTY, ROOT, SYNC, code, request};
+use super::kit::{ClientMessage, Kit, MEMBER, PROPERTY, ROOT, SYNC, code, request};
 
 /// `status` of a `nack`.
 const PROTOCOL: &str = "status=\"76\"";
 
-struct Scene {
+struct Fixture {
     kit: Kit,
     conn: Conn,
     before: String,
 }
 
-impl Scene {
+impl Fixture {
     fn of(uid: u32) -> Self {
         let cib = cib::Cib::parse(RESTRICTED.as_bytes()).expect("XML");
         let mut kit = Kit::on(cib.document(), |_| {});
@@ -25,18 +25,18 @@ impl Scene {
         Self { kit, conn, before }
     }
 
-    /// The code of the answer; the CIB is as before.
+    /// Returns the reply's code, and asserts that the CIB is unchanged.
     fn refused(&mut self, text: &str) -> Option<i32> {
-        let got = self.kit.ask(self.conn, text);
+        let got = self.kit.call(self.conn, text);
         assert_eq!(self.kit.cib(), self.before, "{text}");
         code(&got)
     }
 
-    /// No message at all: the client is told so, and is served on.
+    /// Asserts that the text gets a `nack`, and that the connection stays usable.
     fn nacked(&mut self, text: &str) {
         self.kit.send(self.conn, Flags::CLIENT_RESPONSE, text.as_bytes());
         let got = self.kit.got(self.conn);
-        let is_nack = matches!(&got[..], [Got::Response(_, n)] if n.starts_with("<nack") && n.contains(PROTOCOL));
+        let is_nack = matches!(&got[..], [ClientMessage::Response(_, n)] if n.starts_with("<nack") && n.contains(PROTOCOL));
         assert!(is_nack, "{got:?} to {}", &text[..text.len().min(80)]);
         assert_eq!(self.refused(&request("noop", SYNC, "", "")), Some(0));
     }
@@ -44,7 +44,7 @@ impl Scene {
 
 #[test]
 fn xml_that_is_none_or_too_much_is_no_message() {
-    let mut scene = Scene::of(ROOT);
+    let mut fixture = Fixture::of(ROOT);
     let deep = "<a>".repeat(300) + &"</a>".repeat(300);
     let wide: String = (0..1100).map(|n| format!(" a{n}=\"\"")).collect();
     let laughs = "<!DOCTYPE l [<!ENTITY a \"ha\"><!ENTITY b \"&a;&a;&a;&a;\">]><l>&b;</l>";
@@ -63,13 +63,13 @@ fn xml_that_is_none_or_too_much_is_no_message() {
         "<?xml version=\"1.0\" encoding=\"klingon\"?><a/>".into(),
         String::new(),
     ] {
-        scene.nacked(&bad);
+        fixture.nacked(&bad);
     }
 }
 
 #[test]
 fn patches_that_do_not_fit_are_refused() {
-    let mut scene = Scene::of(ROOT);
+    let mut fixture = Fixture::of(ROOT);
     let version = |epoch: u32| format!("admin_epoch=\"0\" epoch=\"{epoch}\" num_updates=\"0\"");
     let patch = |from: u32, attrs: &str, change: &str| {
         let versions = format!("<source {}/><target {}/>", version(from), version(from + 1));
@@ -82,7 +82,7 @@ fn patches_that_do_not_fit_are_refused() {
     let gone = "<change operation=\"delete\" path=\"/cib/configuration/nodes\"/>";
     let digest = "format=\"2\" digest=\"00000000000000000000000000000000\"";
     for (from, attrs, change, expected) in [
-        // The primary has nobody to ask for a newer CIB.
+        // The primary does not request a full sync.
         (10, "format=\"2\"", gone, -206),
         (8, "format=\"2\"", gone, -205),
         (9, "format=\"2\"", absent, -206),
@@ -97,21 +97,28 @@ fn patches_that_do_not_fit_are_refused() {
         (9, digest, gone, -206),
         (9, "format=\"7\"", gone, -22),
     ] {
-        assert_eq!(scene.refused(&patch(from, attrs, change)), Some(expected), "{attrs} {change}");
+        assert_eq!(
+            fixture.refused(&patch(from, attrs, change)),
+            Some(expected),
+            "{attrs} {change}"
+        );
     }
 }
 
 #[test]
 fn whole_cibs_transactions_and_expressions_have_their_bounds() {
-    let mut scene = Scene::of(ROOT);
+    let mut fixture = Fixture::of(ROOT);
     let whole = |text: String| request("cib_replace", SYNC, "", &text);
     let raised = RESTRICTED.replace("epoch=\"9\"", "epoch=\"10\"");
-    assert_eq!(scene.refused(&whole(RESTRICTED.replace("epoch=\"9\"", "epoch=\"8\""))), Some(-205));
-    assert_eq!(scene.refused(&whole(raised.replace("3.16.1", "3.99.0"))), Some(-93));
-    assert_eq!(scene.refused(&whole(raised.replace("<nodes/>", "<bogus/>"))), Some(-203));
-    assert_eq!(scene.refused(&whole(raised.replace("pacemaker-3.9", "nonsense"))), Some(-203));
+    assert_eq!(
+        fixture.refused(&whole(RESTRICTED.replace("epoch=\"9\"", "epoch=\"8\""))),
+        Some(-205)
+    );
+    assert_eq!(fixture.refused(&whole(raised.replace("3.16.1", "3.99.0"))), Some(-93));
+    assert_eq!(fixture.refused(&whole(raised.replace("<nodes/>", "<bogus/>"))), Some(-203));
+    assert_eq!(fixture.refused(&whole(raised.replace("pacemaker-3.9", "nonsense"))), Some(-203));
     let digest = "digest=\"00000000000000000000000000000000\" crm_feature_set=\"3.16.1\"";
-    assert_eq!(scene.refused(&request("cib_replace", SYNC, digest, &raised)), Some(-205));
+    assert_eq!(fixture.refused(&request("cib_replace", SYNC, digest, &raised)), Some(-205));
     let commit = |commands: &str| {
         let data = format!("<cib_transaction>{commands}</cib_transaction>");
         request("cib_commit_transact", SYNC, "", &data)
@@ -123,25 +130,25 @@ fn whole_cibs_transactions_and_expressions_have_their_bounds() {
     };
     let modify = command("cib_modify", "cib_section=\"crm_config\"");
     for outside in ["cib_query", "cib_sync", "cib_master", "cib_shutdown_req"] {
-        assert_eq!(scene.refused(&commit(&(modify.clone() + &command(outside, "")))), Some(-95));
+        assert_eq!(fixture.refused(&commit(&(modify.clone() + &command(outside, "")))), Some(-95));
     }
     let elsewhere = command("cib_modify", "cib_host=\"n2\"");
-    assert_eq!(scene.refused(&commit(&(modify + &elsewhere))), Some(-95));
+    assert_eq!(fixture.refused(&commit(&(modify + &elsewhere))), Some(-95));
     let many = "<cib_command cib_op=\"cib_bump\"/>".repeat(10_001);
-    assert_eq!(scene.refused(&commit(&many)), Some(-90));
-    assert_eq!(scene.refused(&request("cib_commit_transact", SYNC, "", "<x/>")), Some(-201));
+    assert_eq!(fixture.refused(&commit(&many)), Some(-90));
+    assert_eq!(fixture.refused(&request("cib_commit_transact", SYNC, "", "<x/>")), Some(-201));
     let heavy = format!("//*{}", "[count(//*[count(//*)>0])>0]".repeat(40));
     let deep: String = (0..40).map(|_| "[//*[//*[//*[//*]]]]").collect();
     for expression in [heavy, format!("//*{deep}")] {
         let more = format!("cib_section=\"{}\"", expression.replace('>', "&gt;"));
-        let got = scene.refused(&request("cib_query", SYNC | 2, &more, ""));
+        let got = fixture.refused(&request("cib_query", SYNC | 2, &more, ""));
         assert!(matches!(got, Some(0 | -62)), "{got:?}");
     }
 }
 
 #[test]
 fn frames_that_lie_are_dropped_and_the_client_is_served_on() {
-    let mut scene = Scene::of(ROOT);
+    let mut fixture = Fixture::of(ROOT);
     let modify = request("cib_modify", SYNC, "cib_section=\"crm_config\"", PROPERTY);
     let frame =
         Codec::default().request(1, Flags::CLIENT_RESPONSE, modify.as_bytes()).expect("short");
@@ -151,8 +158,9 @@ fn frames_that_lie_are_dropped_and_the_client_is_served_on() {
         frame
     };
     let len = u32::try_from(modify.len()).expect("short");
-    // Behind eight bytes of the longer header: length, compressed length, flags, version.
-    let mut lies = vec![
+    // After 8 bytes of padding, the header has the length, the compressed length, the flags and the
+    // version.
+    let mut malformed = vec![
         with(8, len + 2),
         with(8, u32::MAX),
         with(8, 0),
@@ -161,26 +169,31 @@ fn frames_that_lie_are_dropped_and_the_client_is_served_on() {
         with(20, 2),
     ];
     for cut in [0, 7, 8, 23, 24, frame.body.len() - 1] {
-        lies.push(Frame { body: frame.body[..cut].to_vec(), ..frame.clone() });
+        malformed.push(Frame { body: frame.body[..cut].to_vec(), ..frame.clone() });
     }
-    // A few bytes that would be more than a message may be.
+    // A small frame that would decompress beyond the size limit.
     let bomb = messaging::cluster::compress(&vec![0; 1 << 20]);
     let mut head = vec![0; 8];
     let sizes = [messaging::cluster::TEXT_MAX + 1, bomb.len(), 1, 1];
     sizes.iter().for_each(|n| head.extend(u32::try_from(*n).expect("they fit").to_le_bytes()));
-    lies.push(Frame { channel: Channel::Request, id: 2, error: 0, body: [head, bomb].concat() });
-    for frame in lies {
-        scene.kit.input(Input::Frame { conn: scene.conn, frame });
-        assert_eq!(scene.kit.cib(), scene.before);
+    malformed.push(Frame {
+        channel: Channel::Request,
+        id: 2,
+        error: 0,
+        body: [head, bomb].concat(),
+    });
+    for frame in malformed {
+        fixture.kit.input(Input::Frame { conn: fixture.conn, frame });
+        assert_eq!(fixture.kit.cib(), fixture.before);
     }
-    assert_eq!(code(&scene.kit.ask(scene.conn, &modify)), Some(0));
+    assert_eq!(code(&fixture.kit.call(fixture.conn, &modify)), Some(0));
 }
 
-/// alice may read most of the configuration and write nothing, whatever she says
-/// of who she is and however she puts it.
+/// alice may read most of `crm_config` and write nothing, whichever identity and form the request
+/// has.
 #[test]
 fn who_may_not_write_finds_no_way() {
-    let mut scene = Scene::of(MEMBER);
+    let mut fixture = Fixture::of(MEMBER);
     let whole = RESTRICTED.replace("epoch=\"9\"", "epoch=\"10\"").replace("\"true\"", "\"false\"");
     let off = "<crm_config><cluster_property_set id=\"o\"><nvpair id=\"o-1\" name=\"enable-acl\" \
                value=\"false\"/></cluster_property_set></crm_config>";
@@ -233,16 +246,16 @@ fn who_may_not_write_finds_no_way() {
         ("cib_slave", 0, root, ""),
         ("ping", 0, root, ""),
     ] {
-        let got = scene.refused(&request(name, SYNC | options, more, data));
-        // There is nothing newer to upgrade to, whoever asks: nothing is done.
+        let got = fixture.refused(&request(name, SYNC | options, more, data));
+        // There is no newer schema, so the upgrade changes nothing and succeeds.
         let expected = if name == "cib_upgrade" { 0 } else { -13 };
         assert_eq!(got, Some(expected), "{name} {more} {data}");
     }
-    // By the reader's socket nothing is changed at all.
-    let conn = scene.kit.connect("cib_ro", MEMBER);
+    // The read-only service refuses every change.
+    let conn = fixture.kit.connect("cib_ro", MEMBER);
     let text = request("cib_modify", SYNC, root, off);
-    assert_eq!(code(&scene.kit.ask(conn, &text)), Some(-13));
-    assert_eq!(scene.kit.cib(), scene.before);
+    assert_eq!(code(&fixture.kit.call(conn, &text)), Some(-13));
+    assert_eq!(fixture.kit.cib(), fixture.before);
 }
 
 #[test]
@@ -251,9 +264,9 @@ fn a_request_without_room_for_its_user_is_refused() {
     let mut kit = Kit::on(&cib, |_| {});
     let conn = kit.connect("cib_rw", MEMBER);
     let padding: String = (0..1020).map(|number| format!(" a{number}=''")).collect();
-    let got = kit.ask(conn, &request("cib_query", SYNC, &padding, ""));
+    let got = kit.call(conn, &request("cib_query", SYNC, &padding, ""));
     assert!(!format!("{got:?}").contains("swordfish"), "the ACLs were not applied");
-    assert_eq!(code(&got), Some(crate::rc::EMSGSIZE));
+    assert_eq!(code(&got), Some(crate::rc::EMSGSIZE.0));
 }
 
 #[test]
@@ -263,7 +276,7 @@ fn a_restricted_user_cannot_hide_another_user_behind_a_namespace_prefix() {
     for (attributes, data) in [(" xmlns:x='u' x:cib_user='root'", ""), ("", part)] {
         let mut kit = Kit::on(&cib, |_| {});
         let conn = kit.connect("cib_rw", MEMBER);
-        let got = kit.ask(conn, &request("cib_commit_transact", SYNC, attributes, data));
-        assert_eq!(code(&got), Some(crate::rc::EPROTO), "{attributes}{data}");
+        let got = kit.call(conn, &request("cib_commit_transact", SYNC, attributes, data));
+        assert_eq!(code(&got), Some(crate::rc::EPROTO.0), "{attributes}{data}");
     }
 }

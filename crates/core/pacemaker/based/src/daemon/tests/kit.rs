@@ -1,4 +1,4 @@
-//! A daemon and its clients.
+//! A test harness: a daemon, its clients and a simulated disk.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -39,14 +39,13 @@ impl Users for Names {
     }
 }
 
-/// What a client gets.
+/// What a client receives.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Got {
+pub(super) enum ClientMessage {
     /// The response to a request.
     Response(i32, String),
-    /// An event.
     Event(String),
-    /// The end of its connection.
+    /// The daemon closed the connection.
     Closed,
 }
 
@@ -56,13 +55,12 @@ pub(super) struct Kit {
     next: u64,
     number: i32,
     pub(super) last: Vec<Output<BaseJob>>,
-    /// Its disk.
     pub(super) folder: Folder,
-    /// The disk does not answer.
+    /// The disk does not respond.
     pub(super) hangs: bool,
     /// Test writes succeed at once, as if each fault began just after them.
     pub(super) passes_checks: bool,
-    /// What the disk and a thread beside the loop are to do.
+    /// The file operations and jobs that have not completed yet.
     outstanding: VecDeque<Output<BaseJob>>,
 }
 
@@ -87,7 +85,7 @@ impl Kit {
         Self::on(Cib::empty(FeatureSet::LOWEST, Version::new(3, 9), 1).document(), change)
     }
 
-    /// A daemon with a disk that it writes on.
+    /// A daemon with disk writes enabled.
     pub(super) fn on_disk() -> Self {
         Self::with(|config| config.files.writes = true)
     }
@@ -102,15 +100,15 @@ impl Kit {
     }
 
     pub(super) fn in_folder(folder: Folder, change: impl FnOnce(&mut Config)) -> Self {
-        Self::begun(folder, false, change)
+        Self::start(folder, false, change)
     }
 
-    /// A daemon whose disk does not even answer at the start.
+    /// A daemon whose disk does not respond at startup.
     pub(super) fn hanging(folder: Folder) -> Self {
-        Self::begun(folder, true, |_| {})
+        Self::start(folder, true, |_| {})
     }
 
-    fn begun(folder: Folder, hangs: bool, change: impl FnOnce(&mut Config)) -> Self {
+    fn start(folder: Folder, hangs: bool, change: impl FnOnce(&mut Config)) -> Self {
         let mut config = config();
         change(&mut config);
         let now = Now { mono: Mono(1), wall: Wall(0), utc_offset_s: 0 };
@@ -153,16 +151,15 @@ impl Kit {
         }
     }
 
-    /// Takes what there is, and does what is outstanding if the disk answers.
+    /// Collects the daemon's outputs, and completes the outstanding work unless the disk hangs.
     fn outputs(&mut self) {
         let outputs = std::iter::from_fn(|| self.based.poll_output()).collect();
         self.sort(outputs);
-        while !self.hangs && self.answer() {}
+        while !self.hangs && self.complete_next() {}
     }
 
-    /// The disk, or the thread, does what it was asked first. Whether there was
-    /// anything.
-    pub(super) fn answer(&mut self) -> bool {
+    /// Completes the oldest file operation or job. Returns whether there was one.
+    pub(super) fn complete_next(&mut self) -> bool {
         match self.outstanding.pop_front() {
             Some(Output::Files { id, steps, .. }) => {
                 let mut found = Vec::new();
@@ -188,7 +185,6 @@ impl Kit {
         true
     }
 
-    /// Lets time pass.
     pub(super) fn pass(&mut self, time: Duration) {
         self.last = Vec::new();
         let end = self.now.mono + time;
@@ -207,10 +203,10 @@ impl Kit {
         conn
     }
 
-    /// Sends a request and returns what the client itself gets.
-    pub(super) fn ask(&mut self, conn: Conn, text: &str) -> Vec<Got> {
-        let wants = text.contains("cib_callopt=\"4096\"") || text.contains("cib_notify");
-        let flags = if wants { Flags::CLIENT_RESPONSE } else { Flags::NONE };
+    /// Sends a request, and returns what that client receives.
+    pub(super) fn call(&mut self, conn: Conn, text: &str) -> Vec<ClientMessage> {
+        let expects_response = text.contains("cib_callopt=\"4096\"") || text.contains("cib_notify");
+        let flags = if expects_response { Flags::CLIENT_RESPONSE } else { Flags::NONE };
         self.send(conn, flags, text.as_bytes());
         self.got(conn)
     }
@@ -221,17 +217,17 @@ impl Kit {
         self.input(Input::Frame { conn, frame });
     }
 
-    /// What the last input brought a client.
-    pub(super) fn got(&self, conn: Conn) -> Vec<Got> {
+    /// What a client received as a result of the last input.
+    pub(super) fn got(&self, conn: Conn) -> Vec<ClientMessage> {
         let of = |output: &Output<BaseJob>| match output {
             Output::Frame { conn: to, frame } if *to == conn => Some(read(frame)),
-            Output::Close { conn: to, .. } if *to == conn => Some(Got::Closed),
+            Output::Close { conn: to, .. } if *to == conn => Some(ClientMessage::Closed),
             _ => None,
         };
         self.last.iter().filter_map(of).collect()
     }
 
-    /// A message of a peer's.
+    /// Delivers a message from a peer.
     pub(super) fn message(&mut self, name: &str, text: &str) {
         let message = Received {
             node: Node(2),
@@ -244,7 +240,7 @@ impl Kit {
             text: text.as_bytes().to_vec(),
         };
         self.last = Vec::new();
-        self.based.message(self.now, &message);
+        self.based.on_peer_message(self.now, &message);
         self.outputs();
     }
 
@@ -265,16 +261,16 @@ fn is_check(steps: &[FileStep]) -> bool {
     matches!(steps, [FileStep::Create { .. }, FileStep::Remove { .. }])
 }
 
-fn read(frame: &Frame) -> Got {
+fn read(frame: &Frame) -> ClientMessage {
     let text = Codec::default().read(frame).expect("ours").text;
     let text = String::from_utf8(text).expect("UTF-8");
     match frame.channel {
-        Channel::Response => Got::Response(frame.id, text),
-        Channel::Event | Channel::Request => Got::Event(text),
+        Channel::Response => ClientMessage::Response(frame.id, text),
+        Channel::Event | Channel::Request => ClientMessage::Event(text),
     }
 }
 
-/// A request, synchronous where `options` says so.
+/// Builds a request. `more` has further attributes, and `data` is the content of `cib_calldata`.
 pub(super) fn request(name: &str, options: u32, more: &str, data: &str) -> String {
     let head = format!(
         "<cib_command t=\"cib\" cib_op=\"{name}\" cib_callid=\"5\" {more} cib_callopt=\"{options}\""
@@ -288,10 +284,12 @@ pub(super) fn request(name: &str, options: u32, more: &str, data: &str) -> Strin
 pub(super) const SYNC: u32 = 4096;
 pub(super) const PROPERTY: &str = "<crm_config><cluster_property_set id=\"s\"><nvpair id=\"s-a\" name=\"a\" value=\"1\"/></cluster_property_set></crm_config>";
 
-/// The code of an answer.
-pub(super) fn code(got: &[Got]) -> Option<i32> {
+/// The `cib_rc` of the first reply.
+pub(super) fn code(got: &[ClientMessage]) -> Option<i32> {
     got.iter().find_map(|got| {
-        let (Got::Response(_, text) | Got::Event(text)) = got else { return None };
+        let (ClientMessage::Response(_, text) | ClientMessage::Event(text)) = got else {
+            return None;
+        };
         if !text.starts_with("<cib-reply") {
             return None;
         }

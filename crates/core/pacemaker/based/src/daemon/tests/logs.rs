@@ -1,4 +1,4 @@
-//! What administrators find in the log.
+//! The log lines about changes and settings.
 
 use super::clients::RESTRICTED;
 use super::kit::{Kit, MEMBER, PROPERTY, ROOT, SYNC, code, request};
@@ -8,14 +8,14 @@ fn configuration_changes_are_logged_as_diffs() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_rw", ROOT);
     let property = |options| request("cib_modify", options, "cib_section=\"crm_config\"", PROPERTY);
-    kit.ask(conn, &property(cib::CallOptions::DRY_RUN.0));
+    kit.call(conn, &property(cib::CallOptions::DRY_RUN.bits()));
     assert!(!kit.logged("Diff:"), "a dry run changes nothing");
-    kit.ask(conn, &property(SYNC));
+    kit.call(conn, &property(SYNC));
     assert!(kit.logged("Diff: +++ ") && kit.logged(r#"<nvpair id="s-a" name="a" value="1"/>"#));
     kit.message("n2", &property(SYNC).replace("value=\"1\"", "value=\"2\""));
     assert!(kit.logged("/nvpair[@id='s-a']:  @value=2"), "{:?}", kit.last);
     let state = "<status><node_state id=\"1\"/></status>";
-    kit.ask(conn, &request("cib_modify", SYNC, "cib_section=\"status\"", state));
+    kit.call(conn, &request("cib_modify", SYNC, "cib_section=\"status\"", state));
     assert!(!kit.logged("Diff:"));
 }
 
@@ -24,12 +24,12 @@ fn settings_that_are_not_served_get_one_warning() {
     let mut kit = Kit::new();
     let conn = kit.connect("cib_rw", ROOT);
     let ports = "<cib remote-clear-port=\"9998\" remote-tls-port=\"0\"/>";
-    kit.ask(conn, &request("cib_modify", SYNC, "", ports));
+    kit.call(conn, &request("cib_modify", SYNC, "", ports));
     assert!(kit.logged("Not listening on remote-clear-port=9998"));
     assert!(!kit.logged("Not listening on remote-tls-port"));
     let limit =
         PROPERTY.replace("name=\"a\" value=\"1\"", "name=\"cluster-ipc-limit\" value=\"many\"");
-    kit.ask(conn, &request("cib_modify", SYNC, "cib_section=\"crm_config\"", &limit));
+    kit.call(conn, &request("cib_modify", SYNC, "cib_section=\"crm_config\"", &limit));
     assert!(kit.logged("instead of cluster-ipc-limit=many") && !kit.logged("Not listening"));
     let restarted = Kit::on(kit.based.cib().document(), |_| {});
     assert!(restarted.logged("instead of cluster-ipc-limit=many"));
@@ -51,12 +51,12 @@ fn an_ignored_permission_gets_one_warning() {
     for (op, element, warns) in
         [("cib_create", role, false), ("cib_modify", group, true), ("cib_create", user, false)]
     {
-        let got = kit.ask(conn, &request(op, SYNC, "cib_section=\"acls\"", element));
+        let got = kit.call(conn, &request(op, SYNC, "cib_section=\"acls\"", element));
         assert_eq!((code(&got), kit.logged(WARNING)), (Some(0), warns), "{element}");
     }
     // As upstream does, the daemon keeps serving a user who has the invalid permission.
     let member = kit.connect("cib_rw", MEMBER);
-    assert_eq!(code(&kit.ask(member, &request("cib_query", SYNC, "", ""))), Some(0));
+    assert_eq!(code(&kit.call(member, &request("cib_query", SYNC, "", ""))), Some(0));
     assert!(!kit.logged("Invalid ACL"));
     assert!(Kit::on(kit.based.cib().document(), |_| {}).logged(WARNING));
 }

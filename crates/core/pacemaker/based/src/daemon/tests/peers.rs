@@ -1,8 +1,9 @@
-//! Messages of peers. The daemon has no cluster here: what it would send is
-//! lost, what it does is seen.
+//! Messages from peers. The daemon has no cluster here, so its own messages are only recorded.
 
 use super::kit::{Kit, PROPERTY, ROOT, SYNC, code, request};
-use crate::rc;
+use crate::outbox::Outbox;
+use crate::request::Request;
+use crate::{rc, sync};
 
 #[test]
 fn a_peers_change_is_performed() {
@@ -11,7 +12,7 @@ fn a_peers_change_is_performed() {
     kit.message("n2", &text);
     assert_eq!(kit.version(), "0.2.0");
     assert!(kit.cib().contains("update-origin=\"n2\" update-client=\"n2\""), "{}", kit.cib());
-    // Not what is for another node, nor a part of a transaction.
+    // A request for another node is ignored, as is a lone part of a transaction.
     kit.message(
         "n2",
         &text.replace("cib_callid", "cib_host=\"n3\" cib_callid").replace("\"1\"", "\"2\""),
@@ -102,7 +103,7 @@ fn hostile_messages_change_nothing() {
 #[test]
 fn patches_wait_for_the_whole_cib() {
     let mut kit = Kit::new();
-    kit.based.primary = false;
+    kit.based.sync.become_secondary(&mut Outbox::new());
     let patch = |from: u32| {
         let to = from + 1;
         let version = |epoch| format!("admin_epoch=\"0\" epoch=\"{epoch}\" num_updates=\"0\"");
@@ -125,12 +126,12 @@ fn patches_wait_for_the_whole_cib() {
         assert_eq!(kit.version(), "0.1.0");
     }
     kit.message("n2", &patch(1));
-    // The version that the patch leads to, and one more: it is counted as a change.
+    // The patch sets the version, which is then incremented for the change.
     assert_eq!(kit.version(), "0.2.1", "the whole CIB may have been lost");
 }
 
-/// A peer's answer to the last ping.
-fn pong(kit: &Kit, number: u64, digest: &str) -> String {
+/// A peer's reply to a ping.
+fn ping_reply(kit: &Kit, number: u64, digest: &str) -> String {
     let root = kit.based.cib().document().root();
     let set = root.attr("crm_feature_set").unwrap_or_default();
     format!(
@@ -141,22 +142,25 @@ fn pong(kit: &Kit, number: u64, digest: &str) -> String {
     )
 }
 
-/// What was sent since the last look.
+/// The messages that were sent to peers since the last call.
 fn sent(kit: &mut Kit) -> Vec<(messaging::cluster::Destination, String)> {
-    std::mem::take(&mut kit.based.sent)
+    kit.based.peers.take_sent()
 }
 
-fn who_differs_gets_our_cib() {
+fn differing_peer_gets_a_full_sync() {
     let mut kit = Kit::new();
-    let number = kit.based.ping.begin();
+    let number = kit.based.sync.start_digest_check();
     let other = "ffffffffffffffffffffffffffffffff";
-    let own = kit.based.cib().digest(kit.based.level());
-    for harmless in [pong(&kit, number, &own), pong(&kit, number + 1, other), pong(&kit, 0, other)]
-    {
+    let own = kit.based.cib().digest(kit.based.cib.feature_set());
+    for harmless in [
+        ping_reply(&kit, number, &own),
+        ping_reply(&kit, number + 1, other),
+        ping_reply(&kit, 0, other),
+    ] {
         kit.message("n2", &harmless);
         assert_eq!(sent(&mut kit), [], "{harmless}");
     }
-    let text = pong(&kit, number, other);
+    let text = ping_reply(&kit, number, other);
     kit.message("n2", &text);
     let sent_now = sent(&mut kit);
     let [(messaging::cluster::Destination::Node { name, .. }, text)] = &sent_now[..] else {
@@ -170,29 +174,31 @@ fn who_differs_gets_our_cib() {
     ] {
         assert!(text.contains(part), "{part} in {text}");
     }
-    // A change since then, and the answer says nothing.
+    // After a change, the reply is ignored.
     let change = request("cib_modify", 0, "cib_section=\"crm_config\"", PROPERTY);
     kit.message("n2", &change);
-    let text = pong(&kit, number, other);
+    let text = ping_reply(&kit, number, other);
     kit.message("n2", &text);
     assert_eq!(sent(&mut kit), []);
 }
 
 #[test]
 fn a_peer_with_another_cib_gets_ours() {
-    who_differs_gets_our_cib();
+    differing_peer_gets_a_full_sync();
 }
 
-fn older_peers_get_what_came_of_a_transaction() {
+fn older_peers_get_a_full_sync_after_a_transaction() {
     let mut kit = Kit::new();
-    let committed = |src: &str| {
+    let commit = |kit: &mut Kit, src: &str| {
         let more = format!("src=\"{src}\" cib_clientid=\"c\"");
         let text = request("cib_commit_transact", 0, &more, "");
-        crate::Request::parse(text.as_bytes()).expect("XML")
+        let request = Request::parse(text.as_bytes()).expect("XML");
+        let crate::Based { cib, peers, out, .. } = &mut kit.based;
+        sync::sync_after_transaction(kit.now, &request, cib, peers, out);
     };
-    kit.based.share_with_older(kit.now, &committed("n2"));
+    commit(&mut kit, "n2");
     assert_eq!(sent(&mut kit), [], "the node where it was asked for does it");
-    kit.based.share_with_older(kit.now, &committed("localhost"));
+    commit(&mut kit, "localhost");
     let sent_now = sent(&mut kit);
     let is_whole = |text: &str| {
         text.contains("cib_op=\"cib_replace\"")
@@ -208,7 +214,7 @@ fn older_peers_get_what_came_of_a_transaction() {
 
 #[test]
 fn peers_without_transactions_get_the_whole_cib() {
-    older_peers_get_what_came_of_a_transaction();
+    older_peers_get_a_full_sync_after_a_transaction();
 }
 
 #[test]
@@ -218,7 +224,7 @@ fn a_ping_is_answered_with_digest_and_version() {
     kit.message("n2", text);
     let sent_now = sent(&mut kit);
     let [(_, text)] = &sent_now[..] else { panic!("{sent_now:?}") };
-    let digest = kit.based.cib().digest(kit.based.level());
+    let digest = kit.based.cib().digest(kit.based.cib.feature_set());
     let expected = format!(
         "<cib-reply t=\"cib\" cib_op=\"ping\" cib_callopt=\"0\" cib_rc=\"0\" cib_isreplyto=\"n2\">\
          <cib_calldata><ping_response crm_feature_set=\"3.16.1\" digest=\"{digest}\" cib_ping_id=\"3\">\
@@ -228,7 +234,8 @@ fn a_ping_is_answered_with_digest_and_version() {
     assert_eq!(*text, expected);
 }
 
-/// Beside 2.1.5 the CIB gets no schema that it lacks, whatever is installed here.
+/// In a cluster with Pacemaker 2.1.5, the CIB never gets a schema that 2.1.5 lacks, even if it is
+/// installed here.
 #[test]
 fn nobody_makes_a_cib_of_a_schema_that_its_level_lacks() {
     let newest = |config: &mut crate::Config| config.newest_schema = schema::Version::new(3, 10);
@@ -244,24 +251,25 @@ fn nobody_makes_a_cib_of_a_schema_that_its_level_lacks() {
     let attribute = "<cib validate-with=\"pacemaker-3.10\"/>";
     for (name, data, expected) in [
         ("cib_upgrade", String::new(), 0),
-        ("cib_modify", attribute.to_owned(), rc::SCHEMA_VALIDATION),
-        ("cib_replace", whole("3.16.1"), rc::SCHEMA_VALIDATION),
-        ("cib_replace", whole("3.19.0"), rc::SCHEMA_VALIDATION),
+        ("cib_modify", attribute.to_owned(), rc::SCHEMA_VALIDATION.0),
+        ("cib_replace", whole("3.16.1"), rc::SCHEMA_VALIDATION.0),
+        ("cib_replace", whole("3.19.0"), rc::SCHEMA_VALIDATION.0),
     ] {
-        let got = kit.ask(client, &request(name, SYNC, "", &data));
+        let got = kit.call(client, &request(name, SYNC, "", &data));
         assert_eq!(code(&got), Some(expected), "{name}");
         assert!(named(&kit, "pacemaker-3.9"), "{name}: {}", kit.cib());
     }
-    // The primary is of a release that has it, and has decided for all.
+    // A primary that has the schema has chosen it for all nodes.
     kit.message("n2", &request("cib_upgrade", 0, "cib_schema_max=\"pacemaker-3.10\"", ""));
     assert!(named(&kit, "pacemaker-3.10"), "{}", kit.cib());
-    let got = kit.ask(client, &request("cib_modify", SYNC, "cib_section=\"crm_config\"", PROPERTY));
+    let got =
+        kit.call(client, &request("cib_modify", SYNC, "cib_section=\"crm_config\"", PROPERTY));
     assert_eq!(code(&got), Some(0), "what is so already goes on");
-    // Where the level has it, it is a schema like others.
+    // A CIB whose feature set includes the schema may use it.
     let mut kit = Kit::with(newest);
     let client = kit.connect("cib_rw", ROOT);
     assert_eq!(
-        code(&kit.ask(client, &request("cib_replace", SYNC, "", &whole("3.19.5")))),
+        code(&kit.call(client, &request("cib_replace", SYNC, "", &whole("3.19.5")))),
         Some(0)
     );
     assert!(named(&kit, "pacemaker-3.10"));
@@ -269,4 +277,4 @@ fn nobody_makes_a_cib_of_a_schema_that_its_level_lacks() {
 
 #[cfg(debug_assertions)]
 pub(super) const RULES: &[fn()] =
-    &[who_differs_gets_our_cib, older_peers_get_what_came_of_a_transaction];
+    &[differing_peer_gets_a_full_sync, older_peers_get_a_full_sync_after_a_transaction];

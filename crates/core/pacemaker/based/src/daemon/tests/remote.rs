@@ -9,9 +9,10 @@ use sansio::edge::{
 use sansio::{Recorded, Secrets};
 
 use super::clients::RESTRICTED;
-use super::kit::{Got, Kit, PROPERTY, ROOT, SYNC, code, request};
-use crate::remote::SESSIONS_MAX;
-use crate::{Based, Request, login_check};
+use super::kit::{ClientMessage, Kit, PROPERTY, ROOT, SYNC, code, request};
+use crate::clients::MAX_REMOTE_SESSIONS;
+use crate::request::Request;
+use crate::{Based, login_check};
 
 pub(super) const RULES: &[fn()] =
     &[only_an_explicit_acceptance_logs_in, a_client_cannot_choose_its_identity];
@@ -46,17 +47,17 @@ impl Kit {
         conn
     }
 
-    fn say(&mut self, conn: Conn, text: &str) -> Vec<Got> {
+    fn send_remote(&mut self, conn: Conn, text: &str) -> Vec<ClientMessage> {
         self.input(Input::Frame { conn, frame: Frame::stream(1, text) });
         self.received(conn)
     }
 
-    fn received(&self, conn: Conn) -> Vec<Got> {
+    fn received(&self, conn: Conn) -> Vec<ClientMessage> {
         let of = |output: &Output<_>| match output {
             Output::Frame { conn: to, frame } if *to == conn => {
-                Some(Got::Event(String::from_utf8(frame.body.clone()).expect("UTF-8")))
+                Some(ClientMessage::Event(String::from_utf8(frame.body.clone()).expect("UTF-8")))
             }
-            Output::Close { conn: to, .. } if *to == conn => Some(Got::Closed),
+            Output::Close { conn: to, .. } if *to == conn => Some(ClientMessage::Closed),
             _ => None,
         };
         self.last.iter().filter_map(of).collect()
@@ -72,7 +73,7 @@ impl Kit {
     /// Connects and sends a login. Returns its check, if that has started.
     fn attempt(&mut self, number: usize, address: &str, user: &str) -> Option<Child> {
         let conn = self.incoming(number, address);
-        assert_eq!(self.say(conn, &login(user)), []);
+        assert_eq!(self.send_remote(conn, &login(user)), []);
         self.spawned().map(|spawn| spawn.child)
     }
 
@@ -81,7 +82,10 @@ impl Kit {
         self.input(Input::Child { child, event: exited(0, login_check::ACCEPTED) });
         let got = self.received(stream(number));
         let start = r#"<cib_result cib_op="register" cib_clientid=""#;
-        assert!(matches!(&got[..], [Got::Event(text)] if text.starts_with(start)), "{got:?}");
+        assert!(
+            matches!(&got[..], [ClientMessage::Event(text)] if text.starts_with(start)),
+            "{got:?}"
+        );
         stream(number)
     }
 }
@@ -108,12 +112,12 @@ fn the_ports_of_the_cib_on_disk_are_opened() {
     kit.input(Input::ListenFailed { id: ListenerId(0), why: "in use".into() });
     assert!(kit.logged("remote-tls-port=1: in use") && kit.last.len() == 1);
     let root = kit.connect("cib_rw", ROOT);
-    kit.ask(root, &request("cib_modify", SYNC, "", "<cib remote-clear-port='0'/>"));
+    kit.call(root, &request("cib_modify", SYNC, "", "<cib remote-clear-port='0'/>"));
     assert!(kit.logged("port 2 (remote-clear-port) stays enabled"));
     let pending = kit.incoming(0, "192.0.2.1");
     kit.input(Input::Stop);
     assert!(kit.last.contains(&Output::StopListening(ListenerId(1))));
-    assert_eq!(kit.received(pending), [Got::Closed]);
+    assert_eq!(kit.received(pending), [ClientMessage::Closed]);
 }
 
 #[test]
@@ -131,13 +135,13 @@ fn only_an_explicit_acceptance_logs_in() {
     for (number, event) in failures.into_iter().enumerate() {
         let child = kit.attempt(number, "192.0.2.1", "hacluster").expect("a check");
         kit.input(Input::Child { child, event });
-        assert_eq!(kit.received(stream(number)), [Got::Closed]);
+        assert_eq!(kit.received(stream(number)), [ClientMessage::Closed]);
         assert!(kit.logged("Refused the remote login of hacluster from 192.0.2.1"));
-        assert_eq!(kit.say(stream(number), &change(SYNC)), []);
+        assert_eq!(kit.send_remote(stream(number), &change(SYNC)), []);
     }
     assert!(!kit.cib().contains("s-a"));
     let conn = kit.log_in(9, "hacluster");
-    assert_eq!(code(&kit.say(conn, &change(SYNC))), Some(0));
+    assert_eq!(code(&kit.send_remote(conn, &change(SYNC))), Some(0));
     assert!(kit.cib().contains("s-a"));
 }
 
@@ -148,16 +152,20 @@ fn anything_but_one_login_closes_the_connection() {
     let texts = ["", "<a", no_password, &login("a&#10;b"), &login(""), &change(SYNC), SUBSCRIBE];
     for (number, text) in texts.into_iter().enumerate() {
         let conn = kit.incoming(number, "192.0.2.1");
-        assert_eq!((kit.say(conn, text), kit.spawned()), (vec![Got::Closed], None), "{text}");
+        assert_eq!(
+            (kit.send_remote(conn, text), kit.spawned()),
+            (vec![ClientMessage::Closed], None),
+            "{text}"
+        );
     }
     // A second login must not get the verdict of the first.
     let child = kit.attempt(10, "192.0.2.1", "alice").expect("a check");
-    assert_eq!(kit.say(stream(10), &login("hacluster")), [Got::Closed]);
+    assert_eq!(kit.send_remote(stream(10), &login("hacluster")), [ClientMessage::Closed]);
     kit.input(Input::Child { child, event: exited(0, login_check::ACCEPTED) });
     assert_eq!(kit.received(stream(10)), []);
     let lines = (20..120).filter(|number| {
         let conn = kit.incoming(*number, "192.0.2.1");
-        kit.say(conn, "garbage");
+        kit.send_remote(conn, "garbage");
         kit.logged("Closing the remote connection")
     });
     assert_eq!(lines.count(), 12);
@@ -171,9 +179,12 @@ fn logins_time_out() {
     kit.pass(Duration::from_millis(9_999));
     assert_eq!(kit.received(silent), []);
     kit.pass(Duration::from_millis(1));
-    assert_eq!((kit.received(silent), kit.received(stream(1))), (vec![Got::Closed], vec![]));
+    assert_eq!(
+        (kit.received(silent), kit.received(stream(1))),
+        (vec![ClientMessage::Closed], vec![])
+    );
     kit.pass(Duration::from_secs(10));
-    assert_eq!(kit.received(stream(1)), [Got::Closed]);
+    assert_eq!(kit.received(stream(1)), [ClientMessage::Closed]);
 }
 
 #[test]
@@ -188,17 +199,21 @@ fn checks_are_limited_per_address_and_in_total() {
     let others = (10..40).filter_map(|number| kit.attempt(number, &number.to_string(), "alice"));
     assert_eq!(others.count(), 12);
     let root = kit.connect("cib_rw", ROOT);
-    assert_eq!(code(&kit.ask(root, &change(SYNC))), Some(0));
+    assert_eq!(code(&kit.call(root, &change(SYNC))), Some(0));
 }
 
 #[test]
 fn the_longest_idle_session_makes_room() {
     let mut kit = Kit::new();
-    let conns: Vec<_> = (0..SESSIONS_MAX).map(|number| kit.log_in(number, "alice")).collect();
+    let conns: Vec<_> =
+        (0..MAX_REMOTE_SESSIONS).map(|number| kit.log_in(number, "alice")).collect();
     kit.pass(Duration::from_secs(1));
-    kit.say(conns[0], SUBSCRIBE);
-    kit.log_in(SESSIONS_MAX, "alice");
-    assert_eq!((kit.received(conns[0]), kit.received(conns[1])), (vec![], vec![Got::Closed]));
+    kit.send_remote(conns[0], SUBSCRIBE);
+    kit.log_in(MAX_REMOTE_SESSIONS, "alice");
+    assert_eq!(
+        (kit.received(conns[0]), kit.received(conns[1])),
+        (vec![], vec![ClientMessage::Closed])
+    );
 }
 
 #[test]
@@ -207,13 +222,13 @@ fn a_client_cannot_choose_its_identity() {
         cib_clientid="other" cib_clientname="crmd""#;
     let mut kit = with_ports("");
     let alice = kit.log_in(0, "alice");
-    let got = kit.say(alice, &request("cib_query", SYNC, claims, ""));
-    let [Got::Event(text)] = &got[..] else { panic!("{got:?}") };
+    let got = kit.send_remote(alice, &request("cib_query", SYNC, claims, ""));
+    let [ClientMessage::Event(text)] = &got[..] else { panic!("{got:?}") };
     assert!(text.contains("enable-acl") && !text.contains("swordfish"), "{text}");
     let part = request("cib_modify", 1024, &format!("{claims} cib_section='crm_config'"), PROPERTY);
     let transaction = format!("<cib_transaction>{part}</cib_transaction>");
     let commit = request("cib_commit_transact", SYNC, claims, &transaction);
-    assert_eq!(code(&kit.say(alice, &commit)), Some(-13));
+    assert_eq!(code(&kit.send_remote(alice, &commit)), Some(-13));
     // This is the form in which peers receive the request.
     let mut bound = Request::parse(commit.as_bytes()).expect("XML");
     bound.bind_to_remote_client("alice", "id", "name").expect("small");
@@ -222,8 +237,8 @@ fn a_client_cannot_choose_its_identity() {
     let claimed = ["root", "n2", "n9", "cib_update", "other", "crmd"];
     assert!(!claimed.iter().any(|claim| text.contains(claim)), "{text}");
     let admin = kit.log_in(1, "hacluster");
-    assert_eq!(code(&kit.say(admin, &request("cib_master", SYNC, "", ""))), Some(-13));
-    kit.say(admin, &change(SYNC).replacen(" t=", " cib_clientname='crmd' t=", 1));
+    assert_eq!(code(&kit.send_remote(admin, &request("cib_master", SYNC, "", ""))), Some(-13));
+    kit.send_remote(admin, &change(SYNC).replacen(" t=", " cib_clientname='crmd' t=", 1));
     assert!(kit.cib().contains(r#"update-user="hacluster""#) && !kit.cib().contains("crmd"));
 }
 
@@ -232,19 +247,22 @@ fn replies_and_notifications_go_to_the_connection_that_asked() {
     let mut kit = with_ports("");
     let (calls, events, alice) =
         (kit.log_in(0, "hacluster"), kit.log_in(1, "hacluster"), kit.log_in(2, "alice"));
-    assert_eq!(kit.say(calls, r#"<cib_command cib_op="register" cib_callopt="0"/>"#), []);
-    assert_eq!((kit.say(events, SUBSCRIBE), kit.say(alice, SUBSCRIBE)), (vec![], vec![]));
-    let got = kit.say(calls, &change(0).replace("name=\"a\"", "name=\"secret\""));
+    assert_eq!(kit.send_remote(calls, r#"<cib_command cib_op="register" cib_callopt="0"/>"#), []);
+    assert_eq!(
+        (kit.send_remote(events, SUBSCRIBE), kit.send_remote(alice, SUBSCRIBE)),
+        (vec![], vec![])
+    );
+    let got = kit.send_remote(calls, &change(0).replace("name=\"a\"", "name=\"secret\""));
     assert_eq!((code(&got), got.len()), (Some(0), 1));
     let sees = |conn, part: &str| match &kit.received(conn)[..] {
-        [Got::Event(text)] => text.contains(part),
+        [ClientMessage::Event(text)] => text.contains(part),
         other => panic!("{other:?}"),
     };
     assert!(sees(events, "cib_diff_notify") && sees(events, "secret") && !sees(alice, "secret"));
-    kit.based.congested(true);
-    assert_eq!(code(&kit.say(calls, &change(SYNC))), Some(-11));
-    assert_eq!(code(&kit.say(calls, &request("cib_query", SYNC, "", ""))), Some(0));
-    assert_eq!(kit.say(calls, &login("root")), [Got::Closed]);
+    kit.based.clients.set_congested(true, &mut kit.based.out);
+    assert_eq!(code(&kit.send_remote(calls, &change(SYNC))), Some(-11));
+    assert_eq!(code(&kit.send_remote(calls, &request("cib_query", SYNC, "", ""))), Some(0));
+    assert_eq!(kit.send_remote(calls, &login("root")), [ClientMessage::Closed]);
 }
 
 #[test]
@@ -256,10 +274,11 @@ fn a_backlog_is_tolerated_only_while_it_is_read() {
         assert_eq!(kit.last, []);
     }
     kit.pass(Duration::from_secs(30));
-    assert_eq!((kit.received(slow), kit.received(stuck)), (vec![], vec![Got::Closed]));
-    kit.based.notify_remote(slow, &"x".repeat(remote_frame::MAX_BYTES));
+    assert_eq!((kit.received(slow), kit.received(stuck)), (vec![], vec![ClientMessage::Closed]));
+    let too_long = "x".repeat(remote_frame::MAX_BYTES);
+    assert!(!kit.based.clients.notify_remote(slow, &too_long, &mut kit.based.out));
     kit.input(Input::Reload);
-    assert_eq!(kit.received(slow), [Got::Closed]);
+    assert_eq!(kit.received(slow), [ClientMessage::Closed]);
 }
 
 #[test]
