@@ -1,28 +1,28 @@
-//! A change on its way into the journal: as a patch where that says exactly
-//! what was done, else as the whole CIB.
+//! Turns a change into a journal record, and replays a record at startup.
+//!
+//! A record holds a patchset if that reproduces the change exactly, and otherwise the whole CIB.
 
-use ha_xml::patchset::{self, Version};
-use ha_xml::{Document, EditError, Form, NodeRef};
+use ha_xml::patchset::{self, PatchError, Version};
+use ha_xml::{Document, EditError, Form, NodeRef, ParseError};
 
 use crate::journal::{Record, What};
 use crate::text;
 
-/// A change of the configuration that has been carried out.
+/// A configuration change that has been executed.
 #[derive(Clone, Debug)]
 pub struct Change {
-    /// The CIB before it; a snapshot, which costs nothing.
+    /// A snapshot of the CIB before the change.
     pub before: Document,
-    /// The CIB after it.
     pub after: Document,
-    /// The patchset from the one to the other, where there is one.
+    /// The patchset from `before` to `after`, if there is one.
     pub patch: Option<Document>,
 }
 
-/// What of a change the journal gets, under a number.
+/// The journal record for the change with this number.
 pub(crate) fn record(change: &Change, number: u64) -> Record {
     let before = Version::of(change.before.root());
     let after = Version::of(change.after.root());
-    let patch = change.patch.as_ref().filter(|patch| says_exactly(patch, change, before, after));
+    let patch = change.patch.as_ref().filter(|patch| is_exact(patch, change, before, after));
     let what = match patch {
         Some(patch) => What::Patch(stored_patch(patch, &change.after)),
         None => What::Whole(text::whole_text(&change.after)),
@@ -30,52 +30,55 @@ pub(crate) fn record(change: &Change, number: u64) -> Record {
     Record { number, before, after, what }
 }
 
-/// Whether the patch, carried out on the CIB without its status, makes what
-/// this change has made [STO-11].
-fn says_exactly(patch: &Document, change: &Change, before: Version, after: Version) -> bool {
+/// [STO-11] Whether applying the patchset to the stored CIB, which has no status section, is
+/// certain to reproduce the change.
+fn is_exact(patch: &Document, change: &Change, before: Version, after: Version) -> bool {
     let root = patch.root();
     let versions = patchset::versions(root).ok();
-    let fits = root.attr("format") == Some("2")
-        && versions.is_some_and(|of| of.source == before && of.target == after)
+    let has_matching_versions = root.attr("format") == Some("2")
+        && versions.is_some_and(|versions| versions.source == before && versions.target == after)
         && before < after;
-    fits && root.elements().filter(|change| change.name() == "change").all(|step| {
-        is_about_status(step) || (is_unambiguous(step, change) && !moves_sections(step))
-    })
+    has_matching_versions
+        && root.elements().filter(|change| change.name() == "change").all(|entry| {
+            is_status_entry(entry) || (is_unambiguous(entry, change) && !rearranges_sections(entry))
+        })
 }
 
-/// The format of patchsets takes the first of several siblings that look alike.
-fn is_unambiguous(step: NodeRef<'_>, change: &Change) -> bool {
-    let Some(steps) = step.attr("path").and_then(steps) else { return false };
-    is_the_only_one(&steps, &change.before) && is_the_only_one(&steps, &change.after)
+/// Whether a patchset entry's path identifies one node. Applying a patchset picks the first of
+/// several matching siblings, which may be the wrong one.
+fn is_unambiguous(entry: NodeRef<'_>, change: &Change) -> bool {
+    let Some(steps) = entry.attr("path").and_then(parse_path) else { return false };
+    is_unique_path(&steps, &change.before) && is_unique_path(&steps, &change.after)
 }
 
-/// A step of a patchset's path: the element's name and its id, where it has one.
+/// One step of a path in a patchset: an element's name, and its ID if it has one.
 type Step<'a> = (&'a str, Option<&'a str>);
 
-/// The steps of a path that leads to an element; none for any other path.
-fn steps(path: &str) -> Option<Vec<Step<'_>>> {
+/// Splits the path of an element into steps. Returns `None` for any other path, such as a
+/// comment's.
+fn parse_path(path: &str) -> Option<Vec<Step<'_>>> {
     let mut steps = Vec::new();
     let mut rest = path;
     while !rest.is_empty() {
         rest = rest.strip_prefix('/')?;
-        let (name, behind) = rest.split_at(rest.find(['/', '[']).unwrap_or(rest.len()));
+        let (name, tail) = rest.split_at(rest.find(['/', '[']).unwrap_or(rest.len()));
         if name.is_empty() || name == "comment" {
             return None;
         }
-        let quoted = behind.strip_prefix("[@id='").and_then(|id| id.split_once("']"));
-        rest = quoted.map_or(behind, |(_, rest)| rest);
+        let quoted = tail.strip_prefix("[@id='").and_then(|id| id.split_once("']"));
+        rest = quoted.map_or(tail, |(_, rest)| rest);
         steps.push((name, quoted.map(|(id, _)| id)));
     }
     Some(steps)
 }
 
-/// Whether no step of a path could mean another node as well. A path that ends
-/// before its last step is as good: it was there on the other side of the change.
-fn is_the_only_one(steps: &[Step<'_>], cib: &Document) -> bool {
+/// Whether no step of a path matches several nodes. A path that matches nothing is fine: its
+/// element exists only on the other side of the change.
+fn is_unique_path(steps: &[Step<'_>], cib: &Document) -> bool {
     let Some((_, below)) = steps.split_first() else { return false };
     let mut parent = cib.root();
     for step in below {
-        let mut found = children(cib, parent, *step);
+        let mut found = matching_children(cib, parent, *step);
         let first = found.next();
         if found.next().is_some() {
             return false;
@@ -88,8 +91,8 @@ fn is_the_only_one(steps: &[Step<'_>], cib: &Document) -> bool {
     true
 }
 
-/// What a step from `parent` can mean.
-fn children<'a>(
+/// The children of `parent` that match a step.
+fn matching_children<'a>(
     cib: &'a Document,
     parent: NodeRef<'a>,
     (name, id): Step<'a>,
@@ -106,54 +109,54 @@ fn children<'a>(
     }
 }
 
-/// Creating, moving and deleting what stands directly in the CIB depends on
-/// where its status stands.
-fn moves_sections(step: NodeRef<'_>) -> bool {
-    let parts = step.attr("path").map_or(0, |path| path.matches('/').count());
-    match step.attr("operation") {
+/// Whether an entry creates, moves or deletes a child of the root. Its effect depends on the
+/// position of the status section, which is not stored.
+fn rearranges_sections(entry: NodeRef<'_>) -> bool {
+    let parts = entry.attr("path").map_or(0, |path| path.matches('/').count());
+    match entry.attr("operation") {
         Some("modify") => false,
         Some("create") => parts < 2,
         _ => parts < 3,
     }
 }
 
-fn is_about_status(step: NodeRef<'_>) -> bool {
-    let path = step.attr("path").unwrap_or_default();
+fn is_status_entry(entry: NodeRef<'_>) -> bool {
+    let path = entry.attr("path").unwrap_or_default();
     let below = path.strip_prefix("/cib/status");
     below.is_some_and(|rest| rest.is_empty() || rest.starts_with(['/', '[']))
 }
 
-/// The patch without what is about status [STO-10], and without its digest,
-/// which covers status; but with all attributes of the CIB's element, of which
-/// patchsets leave out who changed it when.
+/// The patchset as the journal stores it. It has no changes to the status section [STO-10], and no
+/// digest, because that would cover the status. It has all attributes of the `cib` element, because
+/// patchsets omit the stamps.
 fn stored_patch(patch: &Document, after: &Document) -> String {
     let mut stored = patch.snapshot();
     stored.commit();
     let status: Vec<_> =
-        stored.root().elements().filter(|step| is_about_status(*step)).map(NodeRef::id).collect();
-    for step in status {
-        stored.remove(step).expect("a child of the patchset");
+        stored.root().elements().filter(|entry| is_status_entry(*entry)).map(NodeRef::id).collect();
+    for entry in status {
+        stored.remove(entry).expect("a child of the patchset");
     }
     let root = stored.root().id();
     stored.remove_attr(root, "digest");
-    tell_head(&mut stored, after.root()).expect("names and values of a document");
+    set_root_attributes(&mut stored, after.root()).expect("names and values of a document");
     stored.root().to_text(Form::UNFORMATTED)
 }
 
-/// Makes the attributes of the CIB's element those that it has.
-fn tell_head(patch: &mut Document, cib: NodeRef<'_>) -> Result<(), EditError> {
-    let is_about_head = |step: &NodeRef<'_>| {
-        step.attr("operation") == Some("modify") && step.attr("path") == Some("/cib")
+/// Makes the patchset set all attributes of the `cib` element to those of `cib`.
+fn set_root_attributes(patch: &mut Document, cib: NodeRef<'_>) -> Result<(), EditError> {
+    let modifies_root = |entry: &NodeRef<'_>| {
+        entry.attr("operation") == Some("modify") && entry.attr("path") == Some("/cib")
     };
-    let told = patch.root().elements().filter(is_about_head).last();
-    let told = told.and_then(|step| step.child("change-result")?.elements().next());
-    let result = match told.map(NodeRef::id) {
+    let existing = patch.root().elements().filter(modifies_root).last();
+    let existing = existing.and_then(|entry| entry.child("change-result")?.elements().next());
+    let result = match existing.map(NodeRef::id) {
         Some(result) => result,
         None => {
-            let step = patch.add_element(patch.root().id(), "change")?;
-            patch.set_attr(step, "operation", "modify")?;
-            patch.set_attr(step, "path", "/cib")?;
-            let result = patch.add_element(step, "change-result")?;
+            let entry = patch.add_element(patch.root().id(), "change")?;
+            patch.set_attr(entry, "operation", "modify")?;
+            patch.set_attr(entry, "path", "/cib")?;
+            let result = patch.add_element(entry, "change-result")?;
             patch.add_element(result, cib.name())?
         }
     };
@@ -161,42 +164,43 @@ fn tell_head(patch: &mut Document, cib: NodeRef<'_>) -> Result<(), EditError> {
     Ok(())
 }
 
-/// Why a journal's record cannot be carried out.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct DoesNotFit(pub(crate) String);
+/// Why a journal record cannot be replayed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ReplayError {
+    #[error("a record applies to version {expected}, but the CIB has version {actual}")]
+    WrongVersion { expected: Version, actual: Version },
+    #[error(transparent)]
+    Malformed(#[from] ParseError),
+    #[error(transparent)]
+    Patch(#[from] PatchError),
+}
 
-/// Carries a record out on the CIB that stands before it.
-pub(crate) fn replay(cib: &mut Document, record: &Record) -> Result<(), DoesNotFit> {
+/// Applies a record to the CIB that precedes it. After an error, the CIB is unchanged.
+pub(crate) fn replay(cib: &mut Document, record: &Record) -> Result<(), ReplayError> {
     let Version([admin_epoch, epoch, _]) = Version::of(cib.root());
     if [admin_epoch, epoch] != record.before.0[..2] {
-        let have = Version::of(cib.root());
-        return Err(DoesNotFit(format!(
-            "a record applies to version {}, but the CIB has version {have}",
-            record.before
-        )));
+        let actual = Version::of(cib.root());
+        return Err(ReplayError::WrongVersion { expected: record.before, actual });
     }
     match &record.what {
         What::Patch(text) => {
-            let patch = parse(text)?;
+            let patch = Document::parse(text.as_bytes())?;
             let before = cib.snapshot();
-            // Status changes have counted meanwhile, and are not kept.
+            // Status updates have incremented `num_updates` since the previous record, and they are
+            // not stored.
             text::set(cib, "num_updates", &record.before.0[2].to_string());
             let check = patchset::Check { version: true, digest: None };
             if let Err(error) = patchset::apply(cib, patch.root(), check) {
                 *cib = before;
-                return Err(DoesNotFit(error.to_string()));
+                return Err(error.into());
             }
         }
         What::Whole(text) => {
-            let mut whole = parse(text)?;
-            text::take_up(&mut whole, false);
+            let mut whole = Document::parse(text.as_bytes())?;
+            text::prepare_for_use(&mut whole, false);
             *cib = whole;
         }
     }
     text::set(cib, "num_updates", "0");
     Ok(())
-}
-
-fn parse(text: &str) -> Result<Document, DoesNotFit> {
-    Document::parse(text.as_bytes()).map_err(|error| DoesNotFit(error.to_string()))
 }

@@ -1,104 +1,108 @@
-//! The journal and its note, as bytes.
+//! The formats of `cib.journal` and `cib.journal.base`.
 //!
 //! ```text
-//! journal  "SYSCIBJ1" id[16] base[16] number u64 version 3*i32 check[16]
-//!          then records
-//! record   the first 4 bytes of id, length u32, body check[16]
-//! body     number u64 kind u8 (0 patch, 1 whole) before 3*i32 after 3*i32 text
-//! note     "SYSCIBN1" id[16] count u32 (base[16] number u64)* check[16]; one for each
-//!          journal that may be there
+//! journal     header, then records
+//! header      "SYSCIBJ1" id[16] base version checksum[16]
+//! record      id[..4] length:u32 body checksum[16]
+//! body        number:u64 kind:u8 (0 patch, 1 whole CIB) before:version after:version text
+//! base entry  "SYSCIBN1" id[16] count:u32 base* checksum[16]
+//! base        digest[16] number:u64
+//! version     admin_epoch:i32 epoch:i32 num_updates:i32
 //! ```
-//! Integers are little-endian, texts have their length (u32) before them, checks
-//! and bases are MD5. The check of a journal's head covers it; that of a record
-//! covers the check before it and the body, so that a record counts only behind
-//! the very record that it was written behind: what an older journal left on the
-//! same blocks does not fit, for each journal has a random id.
 //!
-//! `base` is the digest (as in `cib.xml.sig`) of a `cib.xml` that holds all
-//! changes up to `number`. Numbers go up by one.
+//! Integers are little-endian, a text is preceded by its length as a u32, and checksums and digests
+//! are MD5. The checksum of a header or a base entry covers the bytes before it. That of a record
+//! covers the previous checksum and the body. Each journal has a random ID, so records that an
+//! older journal left in the same blocks never continue the chain.
+//!
+//! A base is the digest of a `cib.xml` that contains all changes up to `number`.
+//! `cib.journal.base` has one base entry for each journal that may be on disk.
 
 use ha_xml::patchset::Version;
 use md5::{Digest, Md5};
 use sansio::mutant;
 use sansio::wire::{Malformed, Reader, Writer};
 
-/// The random name of a journal.
+/// The random ID of a journal.
 pub type JournalId = [u8; 16];
-/// MD5.
+/// An MD5 digest.
+#[deprecated = "later:Check=Checksum"]
 pub type Check = [u8; 16];
 
 const JOURNAL_MAGIC: &[u8; 8] = b"SYSCIBJ1";
-const NOTE_MAGIC: &[u8; 8] = b"SYSCIBN1";
-/// No text of a record is longer; a longer one is damage.
+const BASE_ENTRY_MAGIC: &[u8; 8] = b"SYSCIBN1";
+/// The longest text in a record. A greater length indicates corruption.
+#[deprecated = "later:TEXT_MAX=MAX_TEXT_BYTES"]
 pub const TEXT_MAX: usize = 256 << 20;
-/// Bases that a note can name: the one in force, and attempts since then of
-/// which it is not known whether they reached the name.
-pub(crate) const BASES_MAX: usize = 16;
-/// Where a journal's records begin.
+/// The most bases in one base entry: the current `cib.xml`, and the failed attempts since then, any
+/// of which may have replaced it.
+pub(crate) const MAX_BASES: usize = 16;
+/// The offset of the first record.
+#[deprecated = "later:HEAD_LEN=HEADER_BYTES"]
 pub const HEAD_LEN: usize = 8 + 16 + 16 + 8 + 12 + 16;
 
-/// A `cib.xml` that a journal goes on from.
+/// A `cib.xml` that a journal's changes apply to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Base {
-    /// Its digest.
+    /// The digest, as in `cib.xml.sig`.
     pub digest: Check,
-    /// The last change that it holds.
+    /// The number of the last change that the file contains.
     pub number: u64,
 }
 
-/// The beginning of a journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Head=Header"]
 pub struct Head {
-    /// Its name.
     pub id: JournalId,
-    /// What it was begun on.
+    /// The `cib.xml` that was current when the journal was created.
     pub base: Base,
-    /// The version of that.
+    /// The version of that file.
     pub version: Version,
 }
 
-/// What a change did.
+/// The content of a change.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:What=Payload"]
 pub enum What {
-    /// A patchset of format 2, without digest and without status.
+    /// A format 2 patchset, without a digest and without changes to the status section.
     Patch(String),
-    /// The whole CIB, without status.
+    /// The whole CIB, without the status section.
     Whole(String),
 }
 
-/// A change.
+/// One configuration change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// Its number.
+    /// Changes are numbered consecutively.
     pub number: u64,
-    /// The version that it changed.
+    /// The CIB's version before the change.
     pub before: Version,
-    /// The version that it made.
+    /// The CIB's version after the change.
     pub after: Version,
-    /// What it did.
+    #[deprecated = "later:what=payload"]
     pub what: What,
 }
 
-/// What stands in a journal.
+/// A decoded journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Journal {
-    /// Its beginning.
+    #[deprecated = "later:head=header"]
     pub head: Head,
-    /// Its whole records.
+    /// The valid records.
     pub records: Vec<Record>,
-    /// What comes behind them.
     pub tail: Tail,
 }
 
-/// What comes behind the last whole record.
+/// What follows the last valid record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tail {
-    /// Nothing.
     None,
-    /// So many bytes of a record that was being written.
+    /// This many bytes of a record whose write was interrupted.
+    #[deprecated = "later:Cut=Truncated"]
     Cut(usize),
-    /// So many bytes, with what looks like further records in them: not the
-    /// end of a write, but damage.
+    /// This many bytes, in which an invalid record is followed by another record. An interrupted
+    /// write cannot leave that.
+    #[deprecated = "later:Damaged=Corrupt"]
     Damaged(usize),
 }
 
@@ -110,19 +114,19 @@ fn md5(parts: &[&[u8]]) -> Check {
     hash.finalize().into()
 }
 
-/// The bytes of a journal's beginning, and the check that the first record
-/// goes on from.
+/// Encodes a journal's header. Also returns its checksum, which the first record is chained to.
+#[deprecated = "later:encode_head=encode_header"]
 pub fn encode_head(head: &Head) -> (Vec<u8>, Check) {
     let mut w = Writer::new();
     w.raw(JOURNAL_MAGIC).raw(&head.id);
     put_version(put_base(&mut w, head.base), head.version);
     let mut bytes = w.finish();
-    let check = md5(&[&bytes]);
-    bytes.extend(check);
-    (bytes, check)
+    let checksum = md5(&[&bytes]);
+    bytes.extend(checksum);
+    (bytes, checksum)
 }
 
-/// The body of a record, which does not depend on where it will stand.
+/// Encodes a record's body, which does not depend on its journal or its position.
 pub fn encode_body(record: &Record) -> Vec<u8> {
     let (kind, text) = match &record.what {
         What::Patch(text) => (0, text),
@@ -133,40 +137,41 @@ pub fn encode_body(record: &Record) -> Vec<u8> {
     w.finish()
 }
 
-/// Appends a record to `into` behind the one whose check is `last`, and returns
-/// its own.
+/// Appends a record to `into`, chained to the checksum `last`. Returns the record's own checksum.
 pub fn encode_record(into: &mut Vec<u8>, id: JournalId, last: Check, body: &[u8]) -> Check {
-    let check = chained(last, body);
+    let checksum = chained_checksum(last, body);
     let mut w = Writer::new();
-    w.raw(mark(&id)).blob(body).raw(&check);
+    w.raw(record_marker(&id)).blob(body).raw(&checksum);
     into.extend(w.finish());
-    check
+    checksum
 }
 
-/// What a record of this journal begins with.
-fn mark(id: &JournalId) -> &[u8] {
+/// The bytes that start each record of this journal.
+fn record_marker(id: &JournalId) -> &[u8] {
     &id[..4]
 }
 
-/// The check of a record [STO-5].
-fn chained(last: Check, body: &[u8]) -> Check {
+/// [STO-5] A record's checksum. It covers the previous one, so a record is valid only directly
+/// after the record that preceded it when it was written.
+fn chained_checksum(last: Check, body: &[u8]) -> Check {
     if mutant::active("STO-5/weaken") {
         return md5(&[body]);
     }
     md5(&[&last, body])
 }
 
-/// The bytes of a note.
+/// Encodes a base entry for one journal. Only the newest `MAX_BASES` bases are kept.
+#[deprecated = "later:encode_note=encode_base_entry"]
 pub fn encode_note(id: JournalId, bases: &[Base]) -> Vec<u8> {
-    let bases = &bases[bases.len().saturating_sub(BASES_MAX)..];
+    let bases = &bases[bases.len().saturating_sub(MAX_BASES)..];
     let mut w = Writer::new();
-    w.raw(NOTE_MAGIC).raw(&id).u32(u32::try_from(bases.len()).unwrap_or(0));
+    w.raw(BASE_ENTRY_MAGIC).raw(&id).u32(u32::try_from(bases.len()).unwrap_or(0));
     for base in bases {
         put_base(&mut w, *base);
     }
     let mut bytes = w.finish();
-    let check = md5(&[&bytes]);
-    bytes.extend(check);
+    let checksum = md5(&[&bytes]);
+    bytes.extend(checksum);
     bytes
 }
 
@@ -179,57 +184,59 @@ fn put_version(w: &mut Writer, version: Version) -> &mut Writer {
     w.i32(admin_epoch).i32(epoch).i32(num_updates)
 }
 
-/// Reads a note.
+/// Decodes a single base entry.
 ///
 /// # Errors
-/// When it is not whole.
+/// The entry is truncated or corrupt, or other bytes follow it.
+#[deprecated = "later:decode_note=decode_base_entry"]
 pub fn decode_note(bytes: &[u8]) -> Result<(JournalId, Vec<Base>), Malformed> {
     let mut r = Reader::new(bytes);
-    let note = note(&mut r, bytes)?;
+    let entry = read_base_entry(&mut r, bytes)?;
     r.end()?;
-    Ok(note)
+    Ok(entry)
 }
 
-/// The bases of the first of several notes that speaks of this journal. One that is not whole
-/// is none, nor is what stands behind it.
-pub(crate) fn noted(bytes: &[u8], id: &JournalId) -> Option<Vec<Base>> {
+/// The bases in the first entry for this journal. Reading stops at an invalid entry.
+pub(crate) fn find_base_entry(bytes: &[u8], id: &JournalId) -> Option<Vec<Base>> {
     let mut r = Reader::new(bytes);
-    std::iter::from_fn(|| note(&mut r, bytes).ok()).find(|(of, _)| of == id).map(|(_, bases)| bases)
+    std::iter::from_fn(|| read_base_entry(&mut r, bytes).ok())
+        .find(|(journal_id, _)| journal_id == id)
+        .map(|(_, bases)| bases)
 }
 
-fn note(r: &mut Reader<'_>, bytes: &[u8]) -> Result<(JournalId, Vec<Base>), Malformed> {
-    let begins = r.offset();
-    if r.take(8, "the magic number of a base entry")? != NOTE_MAGIC {
+fn read_base_entry(r: &mut Reader<'_>, bytes: &[u8]) -> Result<(JournalId, Vec<Base>), Malformed> {
+    let start = r.offset();
+    if r.take(8, "the magic number of a base entry")? != BASE_ENTRY_MAGIC {
         return Err(r.refuse("the magic number of a base entry"));
     }
-    let id = take16(r, "a journal ID")?;
+    let id = read_16_bytes(r, "a journal ID")?;
     let count = r.u32("the number of base files")?;
-    if count as usize > BASES_MAX {
+    if count as usize > MAX_BASES {
         return Err(r.refuse("at most 16 base files"));
     }
-    let bases = (0..count).map(|_| base(r)).collect::<Result<_, _>>()?;
+    let bases = (0..count).map(|_| read_base(r)).collect::<Result<_, _>>()?;
     let covered = r.offset();
-    if take16(r, "a checksum")? != md5(&[&bytes[begins..covered]]) {
+    if read_16_bytes(r, "a checksum")? != md5(&[&bytes[start..covered]]) {
         return Err(r.refuse("a matching checksum"));
     }
     Ok((id, bases))
 }
 
-/// Reads a journal up to its last whole record.
+/// Decodes a journal up to its last valid record.
 ///
 /// # Errors
-/// When its beginning is not whole. It is written under another name and gets
-/// this one when it is safe, so that this is damage, never a write cut short.
+/// The header is invalid. That is always corruption, because a new journal is synced under a
+/// temporary name before it is renamed.
 pub fn decode(bytes: &[u8]) -> Result<Journal, Malformed> {
     let mut r = Reader::new(bytes);
     if r.take(8, "the journal's magic number")? != JOURNAL_MAGIC {
         return Err(r.refuse("the journal's magic number"));
     }
-    let id = take16(&mut r, "a journal ID")?;
-    let base = base(&mut r)?;
-    let head = Head { id, base, version: version(&mut r)? };
+    let id = read_16_bytes(&mut r, "a journal ID")?;
+    let base = read_base(&mut r)?;
+    let head = Head { id, base, version: read_version(&mut r)? };
     let covered = r.offset();
-    let mut last = take16(&mut r, "a checksum")?;
+    let mut last = read_16_bytes(&mut r, "a checksum")?;
     if last != md5(&[&bytes[..covered]]) {
         return Err(r.refuse("a matching checksum"));
     }
@@ -240,14 +247,14 @@ pub fn decode(bytes: &[u8]) -> Result<Journal, Malformed> {
         if rest.is_empty() {
             return Ok(journal);
         }
-        let Some((record, check)) =
-            whole(&mut r, &id, last).filter(|(record, _)| follows(record, number))
+        let Some((record, checksum)) =
+            read_record(&mut r, &id, last).filter(|(record, _)| follows(record, number))
         else {
-            journal.tail = tail(rest, &id);
+            journal.tail = classify_tail(rest, &id);
             return Ok(journal);
         };
         number = record.number;
-        last = check;
+        last = checksum;
         journal.records.push(record);
     }
 }
@@ -256,31 +263,30 @@ fn follows(record: &Record, number: u64) -> bool {
     number.checked_add(1) == Some(record.number)
 }
 
-/// The next record, if it is whole and was written behind the one before it
-/// [STO-5].
-fn whole(r: &mut Reader<'_>, id: &JournalId, last: Check) -> Option<(Record, Check)> {
-    let (body, check) = framed(r, id).ok()?;
-    let is_whole = check == chained(last, body) || mutant::active("STO-5/remove");
-    if !is_whole {
+/// [STO-5] Reads the next record, if it is complete and was written after the previous one.
+fn read_record(r: &mut Reader<'_>, id: &JournalId, last: Check) -> Option<(Record, Check)> {
+    let (body, checksum) = read_frame(r, id).ok()?;
+    let is_valid = checksum == chained_checksum(last, body) || mutant::active("STO-5/remove");
+    if !is_valid {
         return None;
     }
-    Some((decode_body(body).ok()?, check))
+    Some((decode_body(body).ok()?, checksum))
 }
 
-fn framed<'a>(r: &mut Reader<'a>, id: &JournalId) -> Result<(&'a [u8], Check), Malformed> {
-    if r.take(4, "a record marker")? != mark(id) {
+fn read_frame<'a>(r: &mut Reader<'a>, id: &JournalId) -> Result<(&'a [u8], Check), Malformed> {
+    if r.take(4, "a record marker")? != record_marker(id) {
         return Err(r.refuse("a record marker"));
     }
     let body = r.blob(TEXT_MAX, "a record")?;
-    Ok((body, take16(r, "a checksum")?))
+    Ok((body, read_16_bytes(r, "a checksum")?))
 }
 
 fn decode_body(body: &[u8]) -> Result<Record, Malformed> {
     let mut r = Reader::new(body);
     let number = r.u64("a number")?;
     let kind = r.u8("a record type")?;
-    let before = version(&mut r)?;
-    let after = version(&mut r)?;
+    let before = read_version(&mut r)?;
+    let after = read_version(&mut r)?;
     let text = r.text(TEXT_MAX, "a text")?.to_string();
     let what = match kind {
         0 => What::Patch(text),
@@ -291,24 +297,25 @@ fn decode_body(body: &[u8]) -> Result<Record, Malformed> {
     Ok(Record { number, before, after, what })
 }
 
-/// A record that is not whole has none behind it when it was being written: a
-/// journal grows at its end, and not before what was asked for is safe. What an
-/// older journal has left there has another mark.
-fn tail(rest: &[u8], id: &JournalId) -> Tail {
+/// Distinguishes an interrupted write from corruption. Nothing is appended before the previous
+/// write has been synced, so no record follows an interrupted one. Data that an older journal left
+/// in the same blocks has a different marker.
+fn classify_tail(rest: &[u8], id: &JournalId) -> Tail {
     let mut r = Reader::new(rest);
-    let goes_on = framed(&mut r, id).is_ok() && r.take(4, "a mark").is_ok_and(|m| m == mark(id));
-    if goes_on { Tail::Damaged(rest.len()) } else { Tail::Cut(rest.len()) }
+    let has_next_record =
+        read_frame(&mut r, id).is_ok() && r.take(4, "a mark").is_ok_and(|m| m == record_marker(id));
+    if has_next_record { Tail::Damaged(rest.len()) } else { Tail::Cut(rest.len()) }
 }
 
-fn base(r: &mut Reader<'_>) -> Result<Base, Malformed> {
-    Ok(Base { digest: take16(r, "a digest")?, number: r.u64("a number")? })
+fn read_base(r: &mut Reader<'_>) -> Result<Base, Malformed> {
+    Ok(Base { digest: read_16_bytes(r, "a digest")?, number: r.u64("a number")? })
 }
 
-fn version(r: &mut Reader<'_>) -> Result<Version, Malformed> {
+fn read_version(r: &mut Reader<'_>) -> Result<Version, Malformed> {
     Ok(Version([r.i32("admin_epoch")?, r.i32("epoch")?, r.i32("num_updates")?]))
 }
 
-fn take16(r: &mut Reader<'_>, wanted: &'static str) -> Result<[u8; 16], Malformed> {
+fn read_16_bytes(r: &mut Reader<'_>, wanted: &'static str) -> Result<[u8; 16], Malformed> {
     let mut taken = [0; 16];
     taken.copy_from_slice(r.take(16, wanted)?);
     Ok(taken)

@@ -1,297 +1,138 @@
-//! How the CIB lives on disk.
+//! Stores the CIB on disk. `docs/spec/cib-storage.md` is the specification.
 //!
-//! [`Store`] is a core that a CIB daemon owns: it reads the files at the start
-//! and says which CIB follows from them; then it is told of each change of the
-//! configuration, in the order in which they are carried out, and says up to
-//! which they are *durable*: what a client is told only then survives a loss of
-//! power. The specification is `docs/spec/cib-storage.md`.
+//! [`Store`] is a sans-I/O core that the CIB manager owns. At startup it reads the files and
+//! recovers the CIB. It then receives every configuration change in order, and reports up to which
+//! one they are *durable*, meaning that they survive a power loss.
 //!
 //! ```text
-//! change -> journal lane: cib.journal, all that wait with one sync -> Durable
-//!        -> base lane, within a second: cib.xml, .sig, cib-N.raw -> journal away
+//! change -> journal lane: cib.journal, one sync for all waiting changes -> Durable
+//!        -> base lane, within a second: cib.xml, .sig, cib-N.raw -> journal removed
 //! ```
-//! `cib.xml` with its digest and the series of archives are the reference's, so
-//! that it can take the files over; the journal only holds what `cib.xml` does
-//! not have yet, and while it stands there [`names::NOTE`] says which `cib.xml`
-//! it goes on from. Slow work (a whole CIB as text with its digest) is a job.
 //!
-//! # What its owner does
-//! It carries [`Output::Files`] out as `sansio::edge` describes and answers each
-//! with [`Input::Files`]; runs [`Output::MakeBase`] as a job; waits for
-//! [`Output::Started`], judges the CIB by its schema and says so with
-//! [`Input::Judged`]; hands in every change of the configuration, its own and
-//! those of peers, in their order.
+//! `cib.xml`, its digest and the archives have Pacemaker's format, so that Pacemaker can take the
+//! files over. The journal holds only the changes that `cib.xml` lacks. A `cib.xml` that a journal
+//! applies to is called its *base*, and `cib.journal.base` identifies the possible ones. Formatting
+//! and digesting the whole CIB is slow, so it runs as a job.
+//!
+//! # The owner's duties
+//! - Execute each [`Output::Files`] as `sansio::edge` describes, and pass back
+//!   [`Input::FilesDone`].
+//! - Run each [`Output::MakeBase`] as a job.
+//! - Validate the CIB from [`Output::Loaded`], and pass the result in [`Input::Validated`].
+//! - Pass in every configuration change in order, including those from peers.
 
 pub mod change;
+mod config;
+mod interface;
 pub mod journal;
+mod loaded;
 pub mod names;
 mod run;
 mod say;
 mod start;
 pub mod text;
 
-use std::fmt::Write as _;
-
-use ha_xml::digest;
-use sansio::edge::{FileError, FileStep, FilesId, FilesOutcome, Lane, Level};
-use sansio::{Core, JobId, Mono, Now, Outbox};
+use sansio::edge::{FilesId, FilesOutcome};
+use sansio::{Core, Mono, Now, Outbox};
 
 pub use change::Change;
-pub use run::BaseJob;
-pub use start::{From, Started};
-pub use text::BaseText;
+pub use config::Config;
+pub use interface::{BASE_LANE, Durability, Fault, Input, JOURNAL_LANE, Output};
+pub use loaded::{From, Started};
+pub use text::{BaseJob, BaseText};
 
-use run::Run;
-use start::{Next, Start};
+use run::DiskWriter;
+use start::{LoadStep, Loader};
 
-/// The lane on which the journal is written.
-pub const JOURNAL_LANE: Lane = Lane(0);
-/// The lane on which everything else is.
-pub const BASE_LANE: Lane = Lane(1);
+/// The most outputs that one input can cause.
+const MAX_OUTPUTS: usize = 128;
 
-/// Worst case of one handler.
-const OUTBOX: usize = 128;
-
-/// What a store is told when it is made.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Config {
-    /// The directory as messages name it.
-    pub folder: String,
-    /// Whether anything is written; without it nothing is set aside either, and
-    /// every change counts as durable (the reference's `-s` without `-w`).
-    pub writes: bool,
-    /// Whether a status that stands in the file is kept (the reference's `-s`).
-    pub keep_status: bool,
-    /// The CIB to begin with where there is nothing: version 0.0.0, empty sections.
-    pub nothing: String,
-    /// From the operating system's generator, new for each life.
-    pub random: [u8; 16],
-}
-
-impl Config {
-    /// The `n`th number that follows from the random one.
-    pub(crate) fn derived(&self, n: u64) -> [u8; 16] {
-        text::unhex(&digest::md5_hex(&[&self.random[..], &n.to_le_bytes()].concat()))
-    }
-
-    /// Six letters and digits for the name of a file that is set aside.
-    pub(crate) fn letters(&self, n: u64) -> String {
-        const ALPHABET: &[u8; 62] =
-            b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-        let random = self.derived(n | 1 << 63);
-        random[..6].iter().fold(String::new(), |mut name, byte| {
-            let _ = name.write_char(char::from(ALPHABET[usize::from(*byte) % ALPHABET.len()]));
-            name
-        })
-    }
-}
-
-/// What can happen to a store.
-#[derive(Clone, Debug)]
-pub enum Input {
-    /// The answer to a program of steps.
-    Files {
-        /// Its number.
-        id: FilesId,
-        /// What it found, or why it ended early.
-        outcome: FilesOutcome,
-    },
-    /// Whether the CIB of [`Output::Started`] conforms to its schema. One that
-    /// does not stays on disk as it is, until another takes its place.
-    Judged {
-        /// Whether it does.
-        valid: bool,
-    },
-    /// The configuration has changed; see [`Store::change`].
-    Changed(Box<Change>),
-    /// A job has made a file's text.
-    BaseMade {
-        /// The job.
-        id: JobId,
-        /// What it made.
-        base: BaseText,
-    },
-    /// A job has not.
-    BaseFailed {
-        /// The job.
-        id: JobId,
-        /// Why, for the log.
-        why: String,
-    },
-    /// End in good order: everything into `cib.xml`, no journal left.
-    Stop,
-}
-
-/// What a store wants done.
-#[derive(Clone, Debug)]
-pub enum Output {
-    /// Carry out these steps; answered by [`Input::Files`].
-    Files {
-        /// Their number.
-        id: FilesId,
-        /// On which lane.
-        lane: Lane,
-        /// The steps.
-        steps: Vec<FileStep>,
-    },
-    /// Run this job; answered by [`Input::BaseMade`] or [`Input::BaseFailed`].
-    MakeBase {
-        /// Its number, unique among the store's.
-        id: JobId,
-        /// The job.
-        job: BaseJob,
-    },
-    /// The files are read: this is the CIB.
-    Started(Box<Started>),
-    /// The files cannot be worked with, and the daemon cannot start.
-    Refused(String),
-    /// All changes up to this number are durable.
-    Durable(u64),
-    /// Neither the journal nor `cib.xml` could take the changes that are not durable yet. The store
-    /// keeps trying, and reports each further failure.
-    NotDurable(Fault),
-    /// The result of [`Store::check`].
-    Checked {
-        /// The ID that [`Store::check`] returned.
-        id: FilesId,
-        /// Why the test write failed, if it did.
-        fault: Option<Fault>,
-    },
-    /// Whether changes become durable now.
-    State(Durability),
-    /// Say this to the administrator.
-    Log {
-        /// How important it is.
-        level: Level,
-        /// The text.
-        text: String,
-    },
-    /// [`Input::Stop`] is done.
-    Stopped,
-}
-
-/// Whether a change becomes durable.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Durability {
-    /// It does.
-    Durable,
-    /// It does not: the disk is full, failing or not responding.
-    /// Requests of clients that would change the configuration are
-    /// refused before they are broadcast.
-    Waiting(Fault),
-    /// Nothing is written any more, on purpose, and nothing waits for it: so it
-    /// was asked for, or a file was changed behind the daemon's back.
-    Off(String),
-}
-
-/// Why nothing becomes durable.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fault {
-    /// For the administrator.
-    pub why: String,
-    /// What whoever asks for a change is told: the system's number where it says
-    /// what to do (`ENOSPC`, `EROFS`, `EDQUOT`), else `EIO`.
-    pub errno: i32,
-}
-
-impl Fault {
-    const TELLING: [i32; 3] = [28, 30, 122];
-    const EIO: i32 = 5;
-
-    /// Of a disk that has refused a step, or that says nothing.
-    pub(crate) fn new(why: String, error: Option<FileError>) -> Self {
-        let errno = match error {
-            Some(FileError::System(errno)) if Self::TELLING.contains(&errno) => errno,
-            _ => Self::EIO,
-        };
-        Self { why, errno }
-    }
-}
-
-/// The CIB's files.
+/// The state machine that reads and writes the CIB's files.
 #[derive(Clone, Debug)]
 pub struct Store {
     config: Config,
     phase: Phase,
-    files: u64,
+    last_files_id: u64,
     out: Outbox<Output>,
 }
 
 #[derive(Clone, Debug)]
 enum Phase {
-    Starting(Start, FilesId),
-    Running(Box<Run>),
-    /// After so many changes.
-    Ended(u64),
+    Loading(Loader, FilesId),
+    Running(Box<DiskWriter>),
+    /// Holds the number of the last change.
+    Stopped(u64),
 }
 
 impl Store {
-    /// A store that asks for its files at once.
+    /// Creates a store, whose first output lists the directory.
     pub fn new(config: Config) -> Self {
-        let (start, steps) = Start::new();
-        let mut out = Outbox::with_bound(OUTBOX);
+        let (loader, steps) = Loader::new();
+        let mut out = Outbox::with_bound(MAX_OUTPUTS);
         let id = FilesId(1);
         out.push(Output::Files { id, lane: BASE_LANE, steps });
-        Self { config, phase: Phase::Starting(start, id), files: 1, out }
+        Self { config, phase: Phase::Loading(loader, id), last_files_id: 1, out }
     }
 
-    /// Takes a change in, and returns the number by which [`Output::Durable`]
-    /// will speak of it.
+    /// Saves a change. Returns its number, which [`Output::Durable`] refers to.
     pub fn change(&mut self, now: Now, change: Change) -> u64 {
         self.handle(now, Input::Changed(Box::new(change)));
         self.last_change()
     }
 
-    /// Whether the next change that can still be refused should wait for [`Store::check`].
+    /// Whether the next change that can still be refused should wait for [`Store::test_write`].
+    #[deprecated = "later:wants_check=wants_test_write"]
     pub fn wants_check(&self, now: Now) -> bool {
-        matches!(&self.phase, Phase::Running(run) if run.wants_check(now))
+        matches!(&self.phase, Phase::Running(writer) if writer.wants_test_write(now))
     }
 
     /// Tests whether the disk can take a change of `len` bytes. The result is
-    /// [`Output::Checked`]. Returns `None` unless the store is running.
+    /// [`Output::TestWriteDone`]. Returns `None` unless the store is running.
+    #[deprecated = "later:check=test_write"]
     pub fn check(&mut self, now: Now, len: usize) -> Option<FilesId> {
-        let Phase::Running(run) = &mut self.phase else { return None };
-        Some(run.check(now, len, &mut self.out))
+        let Phase::Running(writer) = &mut self.phase else { return None };
+        Some(writer.test_write(now, len, &mut self.out))
     }
 
-    /// The number of the last change that was taken in; 0 before the start.
+    /// The number of the last change that the store has received, or 0 before the CIB is loaded.
     pub fn last_change(&self) -> u64 {
         match &self.phase {
-            Phase::Running(run) => run.last_change(),
-            Phase::Ended(number) => *number,
-            Phase::Starting(..) => 0,
+            Phase::Running(writer) => writer.last_change(),
+            Phase::Stopped(number) => *number,
+            Phase::Loading(..) => 0,
         }
     }
 
-    /// Whether changes become durable now; until the start is through they wait.
+    /// Whether new changes become durable. They do not before the CIB is loaded.
     pub fn durability(&self) -> Durability {
         match &self.phase {
-            Phase::Running(run) => run.durability().clone(),
-            Phase::Starting(..) => {
+            Phase::Running(writer) => writer.durability().clone(),
+            Phase::Loading(..) => {
                 Durability::Waiting(Fault::new("the CIB files are still being read".into(), None))
             }
-            Phase::Ended(_) => Durability::Off("CIB storage has shut down".into()),
+            Phase::Stopped(_) => Durability::Off("CIB storage has shut down".into()),
         }
     }
 
-    fn start_answer(&mut self, now: Now, answered: FilesId, outcome: FilesOutcome) {
-        let Phase::Starting(start, id) = &mut self.phase else { return };
-        if *id != answered {
+    fn on_files_read(&mut self, now: Now, completed: FilesId, outcome: FilesOutcome) {
+        let Phase::Loading(loader, id) = &mut self.phase else { return };
+        if *id != completed {
             return;
         }
-        match start.answer(outcome, &self.config) {
-            Next::Ask(steps) => {
-                self.files += 1;
-                *id = FilesId(self.files);
+        match loader.on_result(outcome, &self.config) {
+            LoadStep::Read(steps) => {
+                self.last_files_id += 1;
+                *id = FilesId(self.last_files_id);
                 self.out.push(Output::Files { id: *id, lane: BASE_LANE, steps });
             }
-            Next::Refused(why) => {
-                self.phase = Phase::Ended(0);
+            LoadStep::Refused(why) => {
+                self.phase = Phase::Stopped(0);
                 self.out.push(Output::Refused(why));
             }
-            Next::Decided(outcome) => {
-                let run = Run::new(now, &self.config, self.files, *outcome, &mut self.out);
-                self.phase = Phase::Running(Box::new(run));
+            LoadStep::Done(outcome) => {
+                let writer =
+                    DiskWriter::new(now, &self.config, self.last_files_id, *outcome, &mut self.out);
+                self.phase = Phase::Running(Box::new(writer));
             }
         }
     }
@@ -303,29 +144,30 @@ impl Core for Store {
 
     fn handle(&mut self, now: Now, input: Input) {
         match (&mut self.phase, input) {
-            (Phase::Starting(..), Input::Files { id, outcome }) => {
-                self.start_answer(now, id, outcome);
+            (Phase::Loading(..), Input::Files { id, outcome }) => {
+                self.on_files_read(now, id, outcome);
             }
-            (Phase::Starting(..), Input::Stop) => {
-                self.phase = Phase::Ended(0);
+            (Phase::Loading(..), Input::Stop) => {
+                self.phase = Phase::Stopped(0);
                 self.out.push(Output::Stopped);
             }
-            (Phase::Running(run), input) => {
-                run.handle(now, input, &mut self.out);
-                if run.has_ended() {
-                    self.phase = Phase::Ended(run.last_change());
+            (Phase::Running(writer), input) => {
+                writer.handle(now, input, &mut self.out);
+                if writer.has_stopped() {
+                    self.phase = Phase::Stopped(writer.last_change());
                 }
             }
-            // There is nothing yet, or nothing any more, that this could be about.
-            (Phase::Starting(..) | Phase::Ended(_), _) => {}
+            // Any other input is irrelevant before the CIB is loaded and after the store has
+            // stopped.
+            (Phase::Loading(..) | Phase::Stopped(_), _) => {}
         }
     }
 
     fn handle_timeout(&mut self, now: Now) {
-        if let Phase::Running(run) = &mut self.phase {
-            run.handle_timeout(now, &mut self.out);
-            if run.has_ended() {
-                self.phase = Phase::Ended(run.last_change());
+        if let Phase::Running(writer) = &mut self.phase {
+            writer.handle_timeout(now, &mut self.out);
+            if writer.has_stopped() {
+                self.phase = Phase::Stopped(writer.last_change());
             }
         }
     }
@@ -336,8 +178,8 @@ impl Core for Store {
 
     fn poll_timeout(&self) -> Option<Mono> {
         match &self.phase {
-            Phase::Running(run) => run.poll_timeout(),
-            Phase::Starting(..) | Phase::Ended(_) => None,
+            Phase::Running(writer) => writer.poll_timeout(),
+            Phase::Loading(..) | Phase::Stopped(_) => None,
         }
     }
 }

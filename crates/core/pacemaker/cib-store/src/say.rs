@@ -1,26 +1,30 @@
-//! What the administrator reads: what happened, to which file, why, what next.
+//! The texts of the store's log messages. Each states what happened, to which file, why, and what
+//! the administrator should do.
 
 use std::time::Duration;
 
 use ha_xml::Document;
 use ha_xml::file::Repair;
+use ha_xml::patchset::Version;
 use sansio::edge::{FileError, FilesFailed, Level};
+use sansio::wire::Malformed;
 
-use crate::Config;
+use crate::change::ReplayError;
+use crate::config::Config;
 use crate::journal::Journal;
+use crate::loaded::From;
 use crate::names::{JOURNAL, LAST, SIG, XML};
-use crate::start::{From, version_of};
 use crate::text::Unusable;
 
-/// What of a journal could not be carried out.
-pub(crate) struct Lost {
-    /// How many changes.
+/// The changes of a journal that could not be replayed.
+pub(crate) struct LostChanges {
+    /// How many changes are missing.
     pub(crate) missing: usize,
-    /// Why, where it began well.
-    pub(crate) why: Option<String>,
+    /// Why the replay stopped. `None` means that the journal does not belong to the loaded file.
+    pub(crate) why: Option<ReplayError>,
 }
 
-fn at(config: &Config, name: &str) -> String {
+fn path_of(config: &Config, name: &str) -> String {
     format!("{}/{name}", config.folder)
 }
 
@@ -41,7 +45,7 @@ fn reason(failed: FilesFailed) -> String {
 }
 
 pub(crate) fn unreadable(config: &Config, name: Option<&String>, failed: FilesFailed) -> String {
-    let name = name.map_or_else(|| config.folder.clone(), |name| at(config, name));
+    let name = name.map_or_else(|| config.folder.clone(), |name| path_of(config, name));
     format!(
         "{name} cannot be read: {}. This node cannot load the CIB. Check the disk and the \
          ownership of the files, then start Pacemaker again",
@@ -49,18 +53,18 @@ pub(crate) fn unreadable(config: &Config, name: Option<&String>, failed: FilesFa
     )
 }
 
-pub(crate) fn not_ours(config: &Config, name: &str) -> String {
+pub(crate) fn inaccessible(config: &Config, name: &str) -> String {
     format!(
         "{} must be a regular file, or a link to one, that user hacluster can read (chown \
          hacluster:haclient and chmod 600)",
-        at(config, name)
+        path_of(config, name)
     )
 }
 
-pub(crate) fn no_series(config: &Config, failed: FilesFailed) -> String {
+pub(crate) fn archive_number_unreadable(config: &Config, failed: FilesFailed) -> String {
     format!(
         "{} cannot be read: {}. Archives are numbered from 0 again",
-        at(config, LAST),
+        path_of(config, LAST),
         reason(failed)
     )
 }
@@ -69,7 +73,7 @@ pub(crate) fn not_archived(config: &Config, name: &str) -> String {
     format!(
         "{} cannot be linked, probably because another user owns it. {XML} is replaced without \
          keeping an archive",
-        at(config, name)
+        path_of(config, name)
     )
 }
 
@@ -77,19 +81,22 @@ pub(crate) fn no_digest(config: &Config) -> String {
     format!(
         "{} does not exist, so {XML} is used without an integrity check. This is expected after \
          restoring a backup",
-        at(config, SIG)
+        path_of(config, SIG)
     )
 }
 
 pub(crate) fn archive_unusable(config: &Config, name: &str, why: &Unusable) -> String {
-    format!("Skipping archive {}: {}", at(config, name), fault(why, name))
+    format!("Skipping archive {}: {}", path_of(config, name), describe_unusable(why, name))
 }
 
-fn fault(why: &Unusable, name: &str) -> String {
+fn describe_unusable(why: &Unusable, name: &str) -> String {
     match why {
         Unusable::Missing => "it does not exist".into(),
         Unusable::Empty => "it is empty".into(),
         Unusable::Malformed(error) => format!("it is not well-formed XML ({error})"),
+        Unusable::WrongRoot { name: root } => {
+            format!("it is not well-formed XML (its root element is <{root}>, not <cib>)")
+        }
         Unusable::Misplaced => {
             "its resources are not inside <configuration> and <resources>; check the tags".into()
         }
@@ -101,22 +108,23 @@ fn fault(why: &Unusable, name: &str) -> String {
     }
 }
 
-/// What is wrong with `cib.xml`, and where it is kept.
+/// Reports what is wrong with `cib.xml`, and the names under which it and its digest were set
+/// aside.
 pub(crate) fn unusable(
     config: &Config,
     why: &Unusable,
     xml: Option<&str>,
     sig: Option<&str>,
 ) -> (Level, String) {
-    let path = at(config, XML);
-    let mut text = format!("Could not load {path}: {}", fault(why, XML));
+    let mut text =
+        format!("Could not load {}: {}", path_of(config, XML), describe_unusable(why, XML));
     match (xml, sig) {
         (None, None) => return (Level::Warning, text),
         (Some(xml), Some(sig)) => {
             text += &format!(". It was saved as {xml}, and its digest as {sig}");
         }
-        (Some(kept), None) => text += &format!(". It was saved as {kept}"),
-        (None, Some(kept)) => text += &format!(". Its digest was saved as {kept}"),
+        (Some(saved_as), None) => text += &format!(". It was saved as {saved_as}"),
+        (None, Some(saved_as)) => text += &format!(". Its digest was saved as {saved_as}"),
     }
     if matches!(why, Unusable::WrongDigest { .. } | Unusable::NoDigest) {
         text += ". If it was edited on purpose, load it with cibadmin --replace --xml-file";
@@ -125,10 +133,10 @@ pub(crate) fn unusable(
 }
 
 pub(crate) fn repaired(config: &Config, repair: Repair) -> String {
-    format!("{} was repaired while reading it, {repair}", at(config, XML))
+    format!("{} was repaired while reading it, {repair}", path_of(config, XML))
 }
 
-/// Why the daemon does not start rather than run without resources.
+/// The reason for not starting, where the node would otherwise run without resources [STO-15].
 pub(crate) fn would_lose_resources(config: &Config, why: &Unusable, from: &From) -> String {
     let fallback = match from {
         From::Archive(name) => format!("The newest usable archive, {name}, has no resources"),
@@ -138,21 +146,21 @@ pub(crate) fn would_lose_resources(config: &Config, why: &Unusable, from: &From)
         "{} cannot be used: {}. {fallback}, so this node does not start, and no file was changed. \
          Correct the file, check it with crm_verify --xml-file, remove {SIG} if it exists, and \
          start again. To get the configuration from the other nodes instead, move both files away",
-        at(config, XML),
-        fault(why, XML)
+        path_of(config, XML),
+        describe_unusable(why, XML)
     )
 }
 
-/// What is run on, when it is not `cib.xml`.
-pub(crate) fn origin(config: &Config, from: &From, said: &mut Vec<(Level, String)>) {
+/// Reports the fallback if the CIB does not come from `cib.xml`.
+pub(crate) fn report_fallback(config: &Config, from: &From, messages: &mut Vec<(Level, String)>) {
     match from {
         From::File => {}
-        From::Archive(name) => said.push((
+        From::Archive(name) => messages.push((
             Level::Error,
             format!(
                 "Continuing with the newest usable archive, {}. Later changes are lost unless \
                  another node has them",
-                at(config, name)
+                path_of(config, name)
             ),
         )),
         From::Nothing => {
@@ -160,35 +168,35 @@ pub(crate) fn origin(config: &Config, from: &From, said: &mut Vec<(Level, String
                 "Continuing with an empty configuration: {} contains no usable CIB",
                 config.folder
             );
-            said.push((Level::Notice, text));
+            messages.push((Level::Notice, text));
         }
     }
 }
 
-pub(crate) fn missing_numbers(missing: &[&str], said: &mut Vec<(Level, String)>) {
+pub(crate) fn report_missing_version(missing: &[&str], messages: &mut Vec<(Level, String)>) {
     if missing.contains(&"admin_epoch") {
         let text = "The CIB has no admin_epoch; assuming 0. If several nodes start together, the \
                     wrong configuration may be chosen. Stop the cluster, run crm_verify, and \
                     correct what it reports"
             .to_string();
-        said.push((Level::Warning, text));
+        messages.push((Level::Warning, text));
     }
 }
 
-pub(crate) fn journal_damaged(config: &Config, why: &str, kept: &str) -> String {
+pub(crate) fn journal_damaged(config: &Config, why: &Malformed, saved_as: &str) -> String {
     format!(
-        "{} is corrupt ({why}) and was saved as {kept}. Configuration changes from the last second \
+        "{} is corrupt ({why}) and was saved as {saved_as}. Configuration changes from the last second \
          before the CIB manager stopped may be missing on this node",
-        at(config, JOURNAL)
+        path_of(config, JOURNAL)
     )
 }
 
-pub(crate) fn does_not_fit(
+pub(crate) fn journal_not_replayed(
     config: &Config,
     found: &Journal,
     cib: &Document,
-    lost: &Lost,
-    kept: &str,
+    lost: &LostChanges,
+    saved_as: &str,
 ) -> String {
     let end = found.records.last().map_or(found.head.version, |record| record.after);
     let why = lost.why.as_ref().map_or_else(
@@ -202,16 +210,16 @@ pub(crate) fn does_not_fit(
     );
     format!(
         "{} {why}. It ends at version {end}, but this node continues with version {}, which lacks \
-         {} that {} here. The journal was saved as {kept}. Repeat these changes unless another \
+         {} that {} here. The journal was saved as {saved_as}. Repeat these changes unless another \
          node has them",
-        at(config, JOURNAL),
-        version_of(cib),
-        changes(lost.missing),
+        path_of(config, JOURNAL),
+        Version::of(cib.root()),
+        count_changes(lost.missing),
         if lost.missing == 1 { "was made" } else { "were made" },
     )
 }
 
-fn changes(count: usize) -> String {
+fn count_changes(count: usize) -> String {
     if count == 1 { "1 change".into() } else { format!("{count} changes") }
 }
 
@@ -219,27 +227,27 @@ pub(crate) fn replayed(config: &Config, count: usize, cib: &Document) -> String 
     format!(
         "Recovered {} from {}: the CIB manager stopped before updating {XML}. The configuration is \
          at version {}",
-        changes(count),
-        at(config, JOURNAL),
-        version_of(cib)
+        count_changes(count),
+        path_of(config, JOURNAL),
+        Version::of(cib.root())
     )
 }
 
-pub(crate) fn tail_damaged(config: &Config, len: usize, cib: &Document, kept: &str) -> String {
+pub(crate) fn tail_damaged(config: &Config, len: usize, cib: &Document, saved_as: &str) -> String {
     format!(
         "{} is corrupt: the changes in its last {len} bytes cannot be read. This node continues \
-         with version {}. The journal was saved as {kept}. Repeat any later changes unless another \
+         with version {}. The journal was saved as {saved_as}. Repeat any later changes unless another \
          node has them",
-        at(config, JOURNAL),
-        version_of(cib)
+        path_of(config, JOURNAL),
+        Version::of(cib.root())
     )
 }
 
-pub(crate) fn tail_cut(config: &Config, len: usize) -> String {
+pub(crate) fn tail_truncated(config: &Config, len: usize) -> String {
     format!(
         "Ignoring an incomplete write in the last {len} bytes of {}; no acknowledged change is \
          affected",
-        at(config, JOURNAL)
+        path_of(config, JOURNAL)
     )
 }
 
@@ -258,48 +266,48 @@ pub(crate) fn invalid(config: &Config) -> String {
          this node runs no resources. Stop the cluster on this node and correct the file \
          (crm_verify --xml-file lists all errors), or move it away to use an archive or the other \
          nodes' configuration",
-        at(config, XML)
+        path_of(config, XML)
     )
 }
 
-pub(crate) fn changed_behind(config: &Config) -> String {
+pub(crate) fn modified_externally(config: &Config) -> String {
     format!(
         "{} or its digest was modified by another process while the cluster was running. Disk \
          writes are disabled until the CIB manager restarts, and the modified file will then be \
          set aside. Change the configuration with the cluster tools, not by editing its files",
-        at(config, XML)
+        path_of(config, XML)
     )
 }
 
 pub(crate) fn journal_failed(config: &Config, failed: FilesFailed) -> String {
-    format!("{} could not be written: {}", at(config, JOURNAL), reason(failed))
+    format!("{} could not be written: {}", path_of(config, JOURNAL), reason(failed))
 }
 
-pub(crate) fn check_failed(config: &Config, failed: FilesFailed) -> String {
+pub(crate) fn test_write_failed(config: &Config, failed: FilesFailed) -> String {
     format!("{} is not writable: {}", config.folder, reason(failed))
 }
 
 pub(crate) fn base_failed(config: &Config, failed: FilesFailed) -> String {
-    format!("{} could not be written: {}", at(config, XML), reason(failed))
+    format!("{} could not be written: {}", path_of(config, XML), reason(failed))
 }
 
-pub(crate) fn behind(config: &Config, why: &str) -> String {
+pub(crate) fn base_outdated(config: &Config, why: &str) -> String {
     format!(
         "{why}. Changes are saved in {}, and writing {XML} will be retried. Until it succeeds, run \
          pacemaker-based --settle before another program uses {XML}",
-        at(config, JOURNAL)
+        path_of(config, JOURNAL)
     )
 }
 
-pub(crate) fn follows_again(config: &Config) -> String {
-    format!("{} is up to date again", at(config, XML))
+pub(crate) fn base_up_to_date(config: &Config) -> String {
+    format!("{} is up to date again", path_of(config, XML))
 }
 
-pub(crate) fn silent(config: &Config, time: Duration) -> String {
+pub(crate) fn unresponsive(config: &Config, time: Duration) -> String {
     format!("the disk that holds {} has not responded for {} s", config.folder, time.as_secs())
 }
 
-pub(crate) fn waiting(why: &str) -> String {
+pub(crate) fn not_durable(why: &str) -> String {
     format!(
         "Configuration changes cannot be saved on this node: {why}. Free some space or check the \
          disk. Until it is writable again, changes from local clients are refused, and changes \
@@ -311,17 +319,17 @@ pub(crate) fn durable_again(config: &Config) -> String {
     format!("Configuration changes are being saved in {} again", config.folder)
 }
 
-pub(crate) fn not_finished(config: &Config, unsafe_changes: u64) -> String {
-    let lost = match usize::try_from(unsafe_changes).unwrap_or(usize::MAX) {
+pub(crate) fn shutdown_incomplete(config: &Config, unsaved_changes: u64) -> String {
+    let lost = match usize::try_from(unsaved_changes).unwrap_or(usize::MAX) {
         0 => "All acknowledged changes are in the journal".to_string(),
         count => format!(
             "{} could not be saved and will be lost unless saved on another node",
-            changes(count)
+            count_changes(count)
         ),
     };
     format!(
         "{} could not be updated at shutdown: the write failed or timed out. {lost}. Run \
          pacemaker-based --settle before another program uses the file",
-        at(config, XML)
+        path_of(config, XML)
     )
 }

@@ -1,7 +1,8 @@
-//! What a store asks for, step by step; `crates/test/sim/src/cib_disk` has the histories.
+//! The store's outputs, step by step. `crates/test/sim/src/cib_disk` tests it with generated
+//! histories and power losses.
 
 use ha_xml::{Document, patchset};
-use sansio::edge::{FileError, FileFound, FilesFailed, Listing};
+use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, Lane, Level, Listing};
 use sansio::{Cancel, Job, Wall, step};
 
 use super::*;
@@ -37,7 +38,7 @@ fn answer(store: &mut Store, now: Now, id: FilesId, outcome: FilesOutcome) -> Ve
     step(store, now, Input::Files { id, outcome })
 }
 
-/// A store on a `cib.xml` that is in order, and its CIB.
+/// A store that has loaded a valid `cib.xml`, and its CIB.
 fn running() -> (Store, Document) {
     let file = text::base_text(&Document::parse(CIB.as_bytes()).unwrap());
     let mut store = Store::new(config());
@@ -153,7 +154,7 @@ fn a_full_disk_is_tried_again_and_gets_a_whole_file() {
     );
     let outputs = make_base(&mut store, at(1), &outputs);
     answer(&mut store, at(2), files(&outputs)[0].0, full());
-    // A peer's change is taken in all the same.
+    // A peer's change is still accepted.
     assert!(
         files(&step(&mut store, at(3), Input::Changed(Box::new(change(&mut cib, "2"))))).is_empty()
     );

@@ -1,4 +1,4 @@
-//! The CIB as it stands in a file: its text, its digest, and what is left out.
+//! The content of `cib.xml`: parsing and verifying it, and formatting a CIB for it.
 
 use ha_xml::digest;
 use ha_xml::file::{Parsed, Repair};
@@ -6,49 +6,50 @@ use ha_xml::patchset::Version;
 use ha_xml::{Document, Escaping, Form, NodeRef, ParseOptions};
 use pcmk_types::FeatureSet;
 use sansio::wire::{Malformed, Reader, Writer};
+use sansio::{Cancel, Job};
 
 use crate::journal::{Check, TEXT_MAX};
 
-/// What a file is judged by: the document that is in it and its digest.
+/// A CIB file that has passed its integrity check.
 #[derive(Clone, Debug)]
+#[deprecated = "later:Read=VerifiedFile"]
 pub struct Read {
-    /// As it stands in the file.
     pub document: Document,
-    /// Its digest, by which journals name it.
+    /// The digest, by which a journal identifies its base.
     pub digest: Check,
-    /// The mistakes of a hand edit that were repaired while reading.
+    /// The errors from manual editing that were repaired while reading.
     pub repairs: Vec<Repair>,
 }
 
-/// Why a file cannot be used, as the reference decides it.
+/// Why a CIB file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Unusable=UnusableFile"]
 pub enum Unusable {
-    /// There is none.
     Missing,
-    /// It has no content.
     Empty,
-    /// It is no XML.
+    /// It is not well-formed XML. The text is the parser's message.
     Malformed(String),
-    /// It was written by hand, no schema validates it, and its resources are not
-    /// where the cluster looks for them.
+    /// Its root element is not `cib`.
+    WrongRoot {
+        name: String,
+    },
+    /// It was edited by hand, validation is off, and its resources are not where the cluster looks
+    /// for them.
     Misplaced,
-    /// The file with its digest has no content.
+    /// Its digest file is empty.
     NoDigest,
-    /// It has another digest.
     WrongDigest {
-        /// What the file beside it says.
+        /// The content of the digest file.
         expected: String,
-        /// What it has.
         calculated: String,
     },
 }
 
-/// Reads a CIB file beside the file with its digest, which may be missing. The
-/// digest is right when it is that of either way in which Pacemaker's releases
-/// write values (`docs/spec/xml.md`).
+/// Parses a CIB file, and verifies it against its digest file if there is one. A digest is accepted
+/// for either of the ways in which Pacemaker releases escape values; see `docs/spec/xml.md`.
 ///
 /// # Errors
-/// Why it must not be used.
+/// The file must not be used.
 pub fn read(content: Option<&[u8]>, signature: Option<&[u8]>) -> Result<Read, Unusable> {
     let content = content.ok_or(Unusable::Missing)?;
     if content.is_empty() {
@@ -57,15 +58,12 @@ pub fn read(content: Option<&[u8]>, signature: Option<&[u8]>) -> Result<Read, Un
     let Parsed { mut document, repairs } = ha_xml::file::read(content, ParseOptions::default())
         .map_err(|error| Unusable::Malformed(error.to_string()))?;
     if document.root().name() != "cib" {
-        return Err(Unusable::Malformed(format!(
-            "its root element is <{}>, not <cib>",
-            document.root().name()
-        )));
+        return Err(Unusable::WrongRoot { name: document.root().name().to_owned() });
     }
     let mut calculated = digest_of(&document);
     match signature.map(|signature| (signature, verify(&document, signature, &calculated))) {
-        // A daemon that was sent namespace declarations stored and digested them,
-        // and the tolerant reader has removed them.
+        // The tolerant reader removes namespace declarations, but a daemon that received some has
+        // stored and digested them. Try again with the strict parser.
         Some((signature, Err(why))) => {
             document = Document::parse(content).map_err(|_| why.clone())?;
             calculated = digest_of(&document);
@@ -108,28 +106,32 @@ fn verify(document: &Document, signature: &[u8], calculated: &str) -> Result<(),
     if signature.is_empty() {
         return Err(Unusable::NoDigest);
     }
-    // `cibadmin --md5-sum > cib.xml.sig` and editors add a line end.
+    // `cibadmin --md5-sum > cib.xml.sig` and editors add a newline.
     let signature = signature.trim_ascii();
-    let fits = |digest: &str| signature.eq_ignore_ascii_case(digest.as_bytes());
+    let matches_signature = |digest: &str| signature.eq_ignore_ascii_case(digest.as_bytes());
     let other = |escaping| digest::v1(document.root(), escaping);
-    if fits(calculated) || fits(&other(Escaping::Legacy)) || fits(&other(Escaping::Current)) {
+    if matches_signature(calculated)
+        || matches_signature(&other(Escaping::Legacy))
+        || matches_signature(&other(Escaping::Current))
+    {
         return Ok(());
     }
     let expected = String::from_utf8_lossy(signature).chars().take(40).collect();
     Err(Unusable::WrongDigest { expected, calculated: calculated.to_string() })
 }
 
-/// The digest that the reference of this CIB's feature set would write.
+/// The digest that the Pacemaker release with this CIB's feature set would write.
 fn digest_of(document: &Document) -> String {
     digest::v1(document.root(), escaping(document.root()))
 }
 
-/// From feature set 3.19.5 on (2.1.8) values are written in another way.
+/// How values are escaped for this CIB's digest. That changed with feature set 3.19.5 (Pacemaker
+/// 2.1.8).
 pub fn escaping(cib: NodeRef<'_>) -> Escaping {
     cib.attr("crm_feature_set").map(FeatureSet::parse).map_or(Escaping::Current, Escaping::of)
 }
 
-/// The bytes behind 32 hexadecimal digits.
+/// Decodes 32 hexadecimal digits.
 pub(crate) fn unhex(digest: &str) -> Check {
     let mut bytes = [0; 16];
     for (byte, at) in bytes.iter_mut().zip((0..digest.len()).step_by(2)) {
@@ -139,21 +141,21 @@ pub(crate) fn unhex(digest: &str) -> Check {
     bytes
 }
 
-/// What `cib.xml` and `cib.xml.sig` will hold.
+/// The content of `cib.xml` and `cib.xml.sig`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BaseText {
-    /// The text, formatted.
+    /// The formatted XML.
     pub text: Vec<u8>,
-    /// Its digest, 32 hexadecimal digits.
+    /// The digest, as 32 hexadecimal digits.
     pub digest: String,
-    /// Its version; the third number is 0.
+    /// The CIB's version, in which `num_updates` is 0.
     pub version: Version,
-    /// Whether there is nothing in its configuration.
+    /// Whether the configuration is empty.
     pub is_empty: bool,
 }
 
 impl BaseText {
-    /// For a recording.
+    /// Encodes the value for a flight recording.
     pub fn encode(&self) -> Vec<u8> {
         let Version([admin_epoch, epoch, num_updates]) = self.version;
         let mut w = Writer::new();
@@ -162,10 +164,10 @@ impl BaseText {
         w.finish()
     }
 
-    /// Reads one of a recording.
+    /// Decodes a value from a flight recording.
     ///
     /// # Errors
-    /// When it is not whole.
+    /// The data is truncated or malformed.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
         let text = r.blob(TEXT_MAX, "a text")?.to_vec();
@@ -178,9 +180,39 @@ impl BaseText {
     }
 }
 
-/// Prepares a CIB for its file: without status, with `num_updates="0"` [STO-10].
+/// Formats and digests a snapshot of the CIB, outside the event loop.
+#[derive(Clone, Debug)]
+pub struct BaseJob {
+    cib: Document,
+}
+
+impl BaseJob {
+    pub(crate) fn new(cib: &Document) -> Self {
+        Self { cib: cib.snapshot() }
+    }
+}
+
+impl PartialEq for BaseJob {
+    fn eq(&self, other: &Self) -> bool {
+        self.cib.same_as(&other.cib)
+    }
+}
+
+impl Job for BaseJob {
+    type Outcome = BaseText;
+
+    fn kind(&self) -> &'static str {
+        "cib-text"
+    }
+
+    fn run(&self, _: &Cancel<'_>) -> BaseText {
+        base_text(&self.cib)
+    }
+}
+
+/// Formats a CIB for `cib.xml`: without the status section, and with `num_updates="0"` [STO-10].
 pub fn base_text(cib: &Document) -> BaseText {
-    let file = stored(cib);
+    let file = stored_form(cib);
     let root = file.root();
     BaseText {
         text: root.to_text(Form::FORMATTED).into_bytes(),
@@ -190,12 +222,12 @@ pub fn base_text(cib: &Document) -> BaseText {
     }
 }
 
-/// A whole CIB as a record holds it.
+/// A whole CIB as a journal record stores it.
 pub(crate) fn whole_text(cib: &Document) -> String {
-    stored(cib).root().to_text(Form::UNFORMATTED)
+    stored_form(cib).root().to_text(Form::UNFORMATTED)
 }
 
-fn stored(cib: &Document) -> Document {
+fn stored_form(cib: &Document) -> Document {
     let mut file = cib.snapshot();
     file.commit();
     remove_status(&mut file);
@@ -214,29 +246,29 @@ pub(crate) fn set(cib: &mut Document, name: &str, value: &str) {
     cib.set_attr(root, name, value).expect("a name of the CIB's own, and a number");
 }
 
-/// Whether a CIB configures nothing, so that two of them can have the same
-/// digest although they have nothing to do with each other.
+/// Whether a CIB configures nothing. Two unrelated CIBs can then have the same digest.
 pub fn is_empty(cib: NodeRef<'_>) -> bool {
     let Some(configuration) = cib.child("configuration") else { return true };
     configuration.elements().all(|section| section.elements().next().is_none())
 }
 
-/// A CIB with nothing in it, of version 0.0.0.
-pub(crate) fn nothing(template: &str) -> Document {
+/// Parses the empty CIB from the store's configuration.
+pub(crate) fn parse_empty_cib(template: &str) -> Document {
     Document::parse(template.as_bytes())
         .or_else(|_| Document::new("cib"))
         .expect("a name without blanks")
 }
 
-/// Makes what a file holds the CIB of a daemon: an empty status, all three
-/// numbers, no controller. Returns which numbers were missing.
-pub(crate) fn take_up(cib: &mut Document, keep_status: bool) -> Vec<&'static str> {
+/// Prepares a stored CIB for the daemon: it gets an empty status section and all three version
+/// numbers, and names no DC. Returns the version attributes that were missing.
+pub(crate) fn prepare_for_use(cib: &mut Document, keep_status: bool) -> Vec<&'static str> {
     if !keep_status {
         remove_status(cib);
     }
     if cib.root().child("status").is_none() {
         let root = cib.root().id();
-        // A CIB with as many names as a document can have is refused by its schema.
+        // This fails only for a CIB at the limit on distinct names, which its schema rejects
+        // anyway.
         let _ = cib.add_element(root, "status");
     }
     let missing = ["admin_epoch", "epoch", "num_updates"]

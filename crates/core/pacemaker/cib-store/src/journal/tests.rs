@@ -1,3 +1,4 @@
+//! The encoding of the journal and its base entries, including damaged files.
 use super::*;
 use sansio::Rng;
 
@@ -103,7 +104,7 @@ fn a_note_comes_back_and_a_damaged_one_does_not() {
 fn of_several_notes_the_one_of_the_journal_counts() {
     let of = |id, number| encode_note([id; 16], &[Base { digest: [2; 16], number }]);
     let notes = [of(1, 3), of(7, 4)].concat();
-    let number = |bytes, id| noted(bytes, &[id; 16]).map(|bases| bases[0].number);
+    let number = |bytes, id| find_base_entry(bytes, &[id; 16]).map(|bases| bases[0].number);
     assert_eq!([1, 7, 8].map(|id| number(&notes, id)), [Some(3), Some(4), None]);
     assert_eq!(number(&notes[..notes.len() - 1], 7), None, "cut short");
 }

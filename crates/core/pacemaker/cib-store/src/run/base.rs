@@ -1,80 +1,65 @@
-//! `cib.xml` with its digest, and the archive of what was there before.
+//! Writes `cib.xml` and its digest, and archives the previous version.
 
-use ha_xml::Document;
 use ha_xml::patchset::Version;
 use sansio::edge::{FileError, FileStep, FilesFailed, FilesId, FilesOutcome, Level, Print};
-use sansio::{Cancel, Job, JobId, Mono, Now, mutant};
+use sansio::{JobId, Mono, Now, mutant};
 
-use super::{BEHIND, Out, RETRY, Run, Timer};
+use super::{BASE_DELAY, DiskWriter, RETRY_INTERVAL, StoreOutbox, Timer};
+use crate::interface::{BASE_LANE, Fault, Output};
 use crate::journal::{self, Base, Check};
-use crate::start::OnDisk;
-use crate::text::{self, BaseText};
-use crate::{BASE_LANE, Fault, Output, names, say};
+use crate::loaded::ExpectedFiles;
+use crate::text::{self, BaseJob, BaseText};
+use crate::{names, say};
 
 const EPERM: i32 = 1;
 const ENOENT: i32 = 2;
 
-/// Makes the text of a `cib.xml`.
+/// The state of `cib.xml`, and of the write that replaces it.
 #[derive(Clone, Debug)]
-pub struct BaseJob {
-    /// The CIB of one moment.
-    cib: Document,
-}
-
-impl PartialEq for BaseJob {
-    fn eq(&self, other: &Self) -> bool {
-        self.cib.same_as(&other.cib)
-    }
-}
-
-impl Job for BaseJob {
-    type Outcome = BaseText;
-
-    fn kind(&self) -> &'static str {
-        "cib-text"
-    }
-
-    fn run(&self, _: &Cancel<'_>) -> BaseText {
-        text::base_text(&self.cib)
-    }
-}
-
-/// What `cib.xml` is, was, and is becoming.
-#[derive(Clone, Debug)]
-pub(super) struct Bases {
-    disk: OnDisk,
-    /// What journals are written behind; none while `cib.xml` is missing, or has
-    /// nothing in it by which it could be told from others.
-    pub(super) in_force: Option<Base>,
-    /// What `cib.xml` may be after a power loss, the one in force included.
+pub(super) struct BaseState {
+    disk: ExpectedFiles,
+    /// The base for new journals. It is `None` while `cib.xml` is missing, outdated, or has an
+    /// empty configuration, which its digest cannot tell from others [STO-7].
+    pub(super) current: Option<Base>,
+    /// The versions of `cib.xml` that a power loss could leave, including the current one.
     possible: Vec<Base>,
-    /// The last change that `cib.xml` holds.
+    /// The number of the last change that `cib.xml` contains.
     pub(super) written: Option<u64>,
-    /// The version of the base in force.
+    /// The CIB version of the last `cib.xml` that this store wrote, for journal headers.
     pub(super) version: Version,
-    doing: Doing,
-    /// Another one is to be made.
-    pub(super) due: bool,
-    /// Files are being set aside and removed; not before that is anything else
-    /// written. With the last step that sets something aside.
-    pub(super) tidying: Option<(FilesId, Option<usize>)>,
-    /// What was said about a `cib.xml` that does not follow.
-    behind: Option<String>,
-    jobs: u64,
+    progress: Progress,
+    /// A new `cib.xml` should be written as soon as possible.
+    pub(super) is_due: bool,
+    /// The cleanup at startup, while it is in flight. No `cib.xml` or journal is written before it
+    /// completes.
+    pub(super) cleanup: Option<Cleanup>,
+    /// The last reason that was logged for a failure to update `cib.xml`.
+    logged_failure: Option<String>,
+    last_job_id: u64,
+    /// When the current job or write was started.
     since: Mono,
 }
 
+/// The steps that set unusable files aside and remove leftovers.
 #[derive(Clone, Debug)]
-enum Doing {
-    Nothing,
-    Making(JobId, u64),
-    Made(BaseText, u64),
-    Writing(FilesId, Attempt),
+pub(super) struct Cleanup {
+    pub(super) id: FilesId,
+    /// The index of the last step that sets a file aside.
+    pub(super) last_rename: Option<usize>,
 }
 
-/// A `cib.xml` on its way.
+/// The stages of writing `cib.xml`. The numbers are those of the last change in the new file.
 #[derive(Clone, Debug)]
-struct Attempt {
+enum Progress {
+    Idle,
+    Formatting(JobId, u64),
+    Formatted(BaseText, u64),
+    Writing(FilesId, BaseWrite),
+}
+
+/// A write of `cib.xml` that is in flight.
+#[derive(Clone, Debug)]
+struct BaseWrite {
     base: Base,
     version: Version,
     is_empty: bool,
@@ -83,111 +68,122 @@ struct Attempt {
     steps: Vec<FileStep>,
 }
 
-impl Bases {
-    pub(super) fn new(disk: OnDisk, digest: Option<Check>, old: Option<Base>, number: u64) -> Self {
-        let in_force = digest.map(|digest| Base { digest, number });
+impl BaseState {
+    pub(super) fn new(
+        disk: ExpectedFiles,
+        digest: Option<Check>,
+        old: Option<Base>,
+        number: u64,
+    ) -> Self {
+        let current = digest.map(|digest| Base { digest, number });
         Self {
             disk,
-            in_force,
-            possible: old.into_iter().chain(in_force).collect(),
-            written: in_force.map(|base| base.number),
+            current,
+            possible: old.into_iter().chain(current).collect(),
+            written: current.map(|base| base.number),
             version: Version::default(),
-            doing: Doing::Nothing,
-            due: false,
-            tidying: None,
-            behind: None,
-            jobs: 0,
+            progress: Progress::Idle,
+            is_due: false,
+            cleanup: None,
+            logged_failure: None,
+            last_job_id: 0,
             since: Mono(0),
         }
     }
 
-    pub(super) fn is_about(&self, id: FilesId) -> bool {
-        matches!(&self.doing, Doing::Writing(files, _) if *files == id)
+    pub(super) fn is_awaiting(&self, id: FilesId) -> bool {
+        matches!(&self.progress, Progress::Writing(write_id, _) if *write_id == id)
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        matches!(self.doing, Doing::Nothing) && self.tidying.is_none()
+        matches!(self.progress, Progress::Idle) && self.cleanup.is_none()
     }
 
     pub(super) fn is_writing(&self) -> bool {
-        matches!(self.doing, Doing::Writing(..)) || self.tidying.is_some()
+        matches!(self.progress, Progress::Writing(..)) || self.cleanup.is_some()
     }
 
-    /// Whether what is being written has nothing in it: no journal is gone on
-    /// with from that [STO-7].
+    /// Whether an empty configuration is being written, which no journal may be based on [STO-7].
     pub(super) fn is_becoming_empty(&self) -> bool {
-        matches!(&self.doing, Doing::Writing(_, attempt) if attempt.is_empty)
+        matches!(&self.progress, Progress::Writing(_, write) if write.is_empty)
     }
 
-    /// Remembers when something was begun that a silent disk would hold up.
-    pub(super) fn began(&mut self, now: Now) {
+    /// Starts the clock by which an unresponsive disk is detected.
+    pub(super) fn mark_started(&mut self, now: Now) {
         self.since = now.mono;
     }
 
-    /// Since when an answer is waited for.
-    pub(super) fn waits_since(&self) -> Option<Mono> {
+    /// When the operation in flight was started, if there is one.
+    pub(super) fn in_flight_since(&self) -> Option<Mono> {
         (!self.is_idle()).then_some(self.since)
     }
 }
 
-impl Run {
-    /// Asks for the text of the next `cib.xml` when one is wanted.
-    pub(super) fn make_base(&mut self, now: Now, out: &mut Out) {
-        let is_waiting = self.timers.deadline(Timer::Retry).is_some();
-        let is_wanted = self.need.is_some() || self.bases.due || self.stopping;
-        let is_wanted = is_wanted && !self.is_all_in_base() && !is_waiting;
-        if !is_wanted || !self.bases.is_idle() {
+impl DiskWriter {
+    /// Starts the job that formats the next `cib.xml`, if one is needed.
+    pub(super) fn start_format_job(&mut self, now: Now, out: &mut StoreOutbox) {
+        let awaits_retry = self.timers.deadline(Timer::Retry).is_some();
+        let is_needed = self.required_in_base.is_some() || self.base.is_due || self.is_stopping;
+        let is_needed = is_needed && !self.is_all_in_base() && !awaits_retry;
+        if !is_needed || !self.base.is_idle() {
             return;
         }
-        self.bases.due = false;
+        self.base.is_due = false;
         self.timers.disarm(Timer::Base);
-        self.bases.began(now);
-        self.bases.jobs += 1;
-        let id = JobId(self.bases.jobs);
-        self.bases.doing = Doing::Making(id, self.number);
-        out.push(Output::MakeBase { id, job: BaseJob { cib: self.cib.snapshot() } });
+        self.base.mark_started(now);
+        self.base.last_job_id += 1;
+        let id = JobId(self.base.last_job_id);
+        self.base.progress = Progress::Formatting(id, self.last_change);
+        out.push(Output::MakeBase { id, job: BaseJob::new(&self.cib) });
     }
 
-    pub(super) fn base_made(&mut self, id: JobId, base: BaseText) {
-        if let Doing::Making(of, number) = self.bases.doing
-            && of == id
+    pub(super) fn on_base_formatted(&mut self, id: JobId, base: BaseText) {
+        if let Progress::Formatting(job, number) = self.base.progress
+            && job == id
         {
-            self.bases.doing = Doing::Made(base, number);
+            self.base.progress = Progress::Formatted(base, number);
         }
     }
 
-    pub(super) fn base_not_made(&mut self, now: Now, id: JobId, why: &str, out: &mut Out) {
-        if matches!(self.bases.doing, Doing::Making(of, _) if of == id) {
-            self.bases.doing = Doing::Nothing;
-            self.is_behind(now, why, None, out);
+    pub(super) fn on_format_failed(
+        &mut self,
+        now: Now,
+        id: JobId,
+        why: &str,
+        out: &mut StoreOutbox,
+    ) {
+        if matches!(self.base.progress, Progress::Formatting(job, _) if job == id) {
+            self.base.progress = Progress::Idle;
+            self.schedule_retry(now, why, None, out);
         }
     }
 
-    /// Whether `cib.xml` may be replaced: not while the journal that its note
-    /// would speak of is being replaced itself.
+    /// Whether `cib.xml` may be replaced. It may not while the journal is being replaced or
+    /// removed, because the base entries must name the journal that is on disk.
     fn may_replace_base(&self) -> bool {
-        self.lines.is_only_growing()
+        self.journal.is_only_appending()
     }
 
-    /// Writes the text that was made.
-    pub(super) fn write_base(&mut self, now: Now, out: &mut Out) {
+    /// Writes the `cib.xml` that the job has formatted.
+    pub(super) fn write_base(&mut self, now: Now, out: &mut StoreOutbox) {
         if !self.may_replace_base() {
             return;
         }
-        let (text, number) = match std::mem::replace(&mut self.bases.doing, Doing::Nothing) {
-            // The journal would go on from it, and must not.
-            Doing::Made(text, number) if text.is_empty && number < self.number => {
-                self.bases.due = true;
-                return self.make_base(now, out);
+        let (text, number) = match std::mem::replace(&mut self.base.progress, Progress::Idle) {
+            // [STO-7] The later changes in the journal would be based on an empty configuration.
+            // Format the current CIB instead.
+            Progress::Formatted(text, number) if text.is_empty && number < self.last_change => {
+                self.base.is_due = true;
+                return self.start_format_job(now, out);
             }
-            Doing::Made(text, number) => (text, number),
+            Progress::Formatted(text, number) => (text, number),
             other => {
-                self.bases.doing = other;
+                self.base.progress = other;
                 return;
             }
         };
         let digest = text::unhex(&text.digest);
-        let mut attempt = Attempt {
+        let mut write = BaseWrite {
             base: Base { digest, number },
             version: text.version,
             is_empty: text.is_empty && !mutant::active("STO-7/weaken"),
@@ -195,140 +191,164 @@ impl Run {
             sig: Print::of(text.digest.as_bytes()),
             steps: Vec::new(),
         };
-        let note = self.note(attempt.base);
-        attempt.steps = steps(&self.bases.disk, &text, note);
-        let steps = attempt.steps.clone();
-        self.bases.began(now);
-        let id = self.ask(BASE_LANE, steps, out);
-        self.bases.doing = Doing::Writing(id, attempt);
+        let base_entries = self.base_entries(write.base);
+        write.steps = replacement_steps(&self.base.disk, &text, base_entries);
+        let steps = write.steps.clone();
+        self.base.mark_started(now);
+        let id = self.submit(BASE_LANE, steps, out);
+        self.base.progress = Progress::Writing(id, write);
     }
 
-    /// The notes by which the journal that is there, whichever that is, fits the new
-    /// `cib.xml` as well as the old one [STO-3].
-    fn note(&self, new: Base) -> Option<Vec<u8>> {
-        let ids = self.lines.ids();
+    /// [STO-3] The content of `cib.journal.base`. Every journal that may be on disk gets an entry,
+    /// which lists the new `cib.xml` as well as the old ones.
+    fn base_entries(&self, new: Base) -> Option<Vec<u8>> {
+        let ids = self.journal.ids();
         if ids.is_empty() || mutant::active("STO-3/remove") {
             return None;
         }
-        let old = if mutant::active("STO-3/weaken") { &[][..] } else { &self.bases.possible };
+        let old = if mutant::active("STO-3/weaken") { &[][..] } else { &self.base.possible };
         let bases: Vec<Base> = old.iter().copied().chain([new]).collect();
         Some(ids.into_iter().flat_map(|id| journal::encode_note(id, &bases)).collect())
     }
 
-    /// The disk has answered.
-    pub(super) fn base_done(&mut self, now: Now, outcome: &FilesOutcome, out: &mut Out) {
-        let Doing::Writing(_, attempt) = std::mem::replace(&mut self.bases.doing, Doing::Nothing)
+    /// Handles the result of writing `cib.xml`.
+    pub(super) fn on_base_result(
+        &mut self,
+        now: Now,
+        outcome: &FilesOutcome,
+        out: &mut StoreOutbox,
+    ) {
+        let Progress::Writing(_, write) =
+            std::mem::replace(&mut self.base.progress, Progress::Idle)
         else {
             return;
         };
         match outcome {
-            Ok(_) => self.base_written(now, &attempt, out),
+            Ok(_) => self.on_base_written(now, &write, out),
             Err(FilesFailed { error: FileError::Changed, .. }) => {
-                self.switch_off(say::changed_behind(&self.config), out);
+                self.disable_writes(say::modified_externally(&self.config), out);
             }
-            Err(failed) => self.base_failed(now, &attempt, *failed, out),
+            Err(failed) => self.on_base_failed(now, &write, *failed, out),
         }
     }
 
-    fn base_written(&mut self, now: Now, attempt: &Attempt, out: &mut Out) {
-        let number = attempt.base.number;
-        let bases = &mut self.bases;
-        bases.disk.xml = vec![attempt.xml];
-        bases.disk.sig = vec![attempt.sig];
-        bases.disk.series = next(bases.disk.series);
-        bases.disk.cannot_link = false;
-        bases.in_force = (!attempt.is_empty).then_some(attempt.base);
-        bases.possible = vec![attempt.base];
-        bases.version = attempt.version;
-        bases.written = Some(number);
-        self.lines.is_in_base(number);
-        if self.need.is_some_and(|need| need <= number) {
-            self.need = None;
+    fn on_base_written(&mut self, now: Now, write: &BaseWrite, out: &mut StoreOutbox) {
+        let number = write.base.number;
+        let state = &mut self.base;
+        state.disk.xml = vec![write.xml];
+        state.disk.sig = vec![write.sig];
+        state.disk.archive_number = next_archive_number(state.disk.archive_number);
+        state.disk.cannot_link = false;
+        state.current = (!write.is_empty).then_some(write.base);
+        state.possible = vec![write.base];
+        state.version = write.version;
+        state.written = Some(number);
+        self.journal.discard_up_to(number);
+        if self.required_in_base.is_some_and(|required| required <= number) {
+            self.required_in_base = None;
         }
-        self.durable_up_to(number, out);
-        self.recovers(out);
-        if self.number > number {
-            self.timers.arm_if_idle(Timer::Base, now.mono + BEHIND);
+        self.mark_durable(number, out);
+        self.clear_faults(out);
+        if self.last_change > number {
+            self.timers.arm_if_idle(Timer::Base, now.mono + BASE_DELAY);
         }
     }
 
-    fn base_failed(&mut self, now: Now, attempt: &Attempt, failed: FilesFailed, out: &mut Out) {
+    fn on_base_failed(
+        &mut self,
+        now: Now,
+        write: &BaseWrite,
+        failed: FilesFailed,
+        out: &mut StoreOutbox,
+    ) {
         let at = failed.step as usize;
-        let step = attempt.steps.get(at);
+        let step = write.steps.get(at);
         let renames =
             |step: &FileStep| matches!(step, FileStep::Rename { to, .. } if to == names::XML);
-        let bases = &mut self.bases;
-        if attempt.steps.iter().position(renames).is_some_and(|rename| at >= rename) {
-            // It may be the new one, and it may be that only after a power loss.
-            bases.disk.xml.push(attempt.xml);
-            bases.disk.sig.push(attempt.sig);
-            bases.possible.push(attempt.base);
+        let state = &mut self.base;
+        if write.steps.iter().position(renames).is_some_and(|rename| at >= rename) {
+            // The rename may have happened, and it may become visible only after a power loss.
+            state.disk.xml.push(write.xml);
+            state.disk.sig.push(write.sig);
+            state.possible.push(write.base);
         }
-        let tidy = names::TEMPORARY.map(|name| FileStep::Remove { name: name.into() });
-        let is_gone = failed.error == FileError::System(ENOENT);
+        let remove_temporaries =
+            names::TEMPORARY.map(|name| FileStep::Remove { name: name.into() });
+        let is_missing = failed.error == FileError::System(ENOENT);
         match step {
-            // Somebody took it away, which the reference does not mind either.
-            Some(FileStep::Link { from, .. }) if is_gone && from == names::XML => {
-                bases.disk.xml.clear();
-                bases.due = true;
+            // The file was removed. Pacemaker tolerates that too, so retry without archiving it.
+            Some(FileStep::Link { from, .. }) if is_missing && from == names::XML => {
+                state.disk.xml.clear();
+                state.is_due = true;
             }
-            Some(FileStep::Link { from, .. }) if is_gone && from == names::SIG => {
-                bases.disk.sig.clear();
-                bases.due = true;
+            Some(FileStep::Link { from, .. }) if is_missing && from == names::SIG => {
+                state.disk.sig.clear();
+                state.is_due = true;
             }
             // With fs.protected_hardlinks, this is a file that an editor left to root.
             Some(FileStep::Link { from, .. }) if failed.error == FileError::System(EPERM) => {
-                bases.disk.cannot_link = true;
-                bases.due = true;
+                state.disk.cannot_link = true;
+                state.is_due = true;
                 let text = say::not_archived(&self.config, from);
                 out.push(Output::Log { level: Level::Warning, text });
             }
             _ => {
-                self.ask(BASE_LANE, tidy.to_vec(), out);
+                self.submit(BASE_LANE, remove_temporaries.to_vec(), out);
                 let why = say::base_failed(&self.config, failed);
-                self.is_behind(now, &why, Some(failed.error), out);
+                self.schedule_retry(now, &why, Some(failed.error), out);
             }
         }
     }
 
-    /// `cib.xml` does not follow; whether that is bad depends on the journal.
-    fn is_behind(&mut self, now: Now, why: &str, error: Option<FileError>, out: &mut Out) {
-        self.timers.arm(Timer::Retry, now.mono + RETRY);
-        self.bases.due = true;
-        if self.need.is_some() {
+    /// Schedules a retry after a failure to update `cib.xml`. This is only a warning as long as the
+    /// journal keeps the changes durable.
+    fn schedule_retry(
+        &mut self,
+        now: Now,
+        why: &str,
+        error: Option<FileError>,
+        out: &mut StoreOutbox,
+    ) {
+        self.timers.arm(Timer::Retry, now.mono + RETRY_INTERVAL);
+        self.base.is_due = true;
+        if self.required_in_base.is_some() {
             let fault = Fault::new(why.to_string(), error);
-            self.failing = Some(fault.clone());
+            self.fault = Some(fault.clone());
             out.push(Output::NotDurable(fault));
-        } else if self.bases.behind.as_deref() != Some(why) {
-            self.bases.behind = Some(why.to_string());
-            let text = say::behind(&self.config, why);
+        } else if self.base.logged_failure.as_deref() != Some(why) {
+            self.base.logged_failure = Some(why.to_string());
+            let text = say::base_outdated(&self.config, why);
             out.push(Output::Log { level: Level::Warning, text });
         }
     }
 
-    /// The disk has taken a whole `cib.xml`.
-    fn recovers(&mut self, out: &mut Out) {
-        self.failing = None;
+    /// Clears all faults, because a complete `cib.xml` has been written.
+    fn clear_faults(&mut self, out: &mut StoreOutbox) {
+        self.fault = None;
         self.timers.disarm(Timer::Retry);
-        if self.bases.behind.take().is_some() {
-            let text = say::follows_again(&self.config);
+        if self.base.logged_failure.take().is_some() {
+            let text = say::base_up_to_date(&self.config);
             out.push(Output::Log { level: Level::Notice, text });
         }
     }
 }
 
-fn next(series: u32) -> u32 {
-    let next = series.saturating_add(1);
+fn next_archive_number(archive_number: u32) -> u32 {
+    let next = archive_number.saturating_add(1);
     if next >= names::SERIES_MAX { 0 } else { next }
 }
 
-/// All steps from one `cib.xml` to the next [STO-2].
+/// [STO-2] The steps that replace `cib.xml`.
 ///
-/// What a `SyncFolder` does not stand between may be on disk in any mixture
-/// after a power loss; in none of them stands a file beside the digest of
-/// another one, and in each of them there is a `cib.xml` if there was one.
-fn steps(disk: &OnDisk, text: &BaseText, note: Option<Vec<u8>>) -> Vec<FileStep> {
-    let archive = names::archive(disk.series);
+/// After a power loss, any subset of the directory changes since the last directory sync may be on
+/// disk. In each such state, no file has the digest of another version, and `cib.xml` exists if it
+/// existed before.
+fn replacement_steps(
+    disk: &ExpectedFiles,
+    text: &BaseText,
+    base_entries: Option<Vec<u8>>,
+) -> Vec<FileStep> {
+    let archive = names::archive(disk.archive_number);
     let archive_sig = names::signature(&archive);
     let rename = |from: &str, to: &str| FileStep::Rename { from: from.into(), to: to.into() };
     let remove = |name: &str| FileStep::Remove { name: name.into() };
@@ -340,13 +360,15 @@ fn steps(disk: &OnDisk, text: &BaseText, note: Option<Vec<u8>>) -> Vec<FileStep>
     let has_xml = !disk.xml.is_empty() && !disk.cannot_link;
     let has_sig = has_xml && !disk.sig.is_empty();
     let mut steps = Vec::new();
+    // [STO-9] Do not overwrite files that another process has modified.
     if !mutant::active("STO-9/remove") {
         steps.push(expect(names::XML, &disk.xml));
         if !mutant::active("STO-9/weaken") {
             steps.push(expect(names::SIG, &disk.sig));
         }
     }
-    let last = next(disk.series).to_string().into_bytes();
+    // Create the new files, and link the old ones for the archive, under temporary names.
+    let last = next_archive_number(disk.archive_number).to_string().into_bytes();
     steps.push(create(names::NEW_XML, 0o600, text.text.clone()));
     steps.push(create(names::NEW_SIG, 0o600, text.digest.clone().into_bytes()));
     steps.push(create(names::NEW_LAST, 0o640, last));
@@ -357,15 +379,17 @@ fn steps(disk: &OnDisk, text: &BaseText, note: Option<Vec<u8>>) -> Vec<FileStep>
     if has_sig {
         steps.push(link(names::SIG, names::OLD_SIG));
     }
-    if let Some(note) = note {
-        steps.push(create(names::NEW_NOTE, 0o600, note));
-        steps.push(rename(names::NEW_NOTE, names::NOTE));
+    if let Some(base_entries) = base_entries {
+        steps.push(create(names::NEW_JOURNAL_BASE, 0o600, base_entries));
+        steps.push(rename(names::NEW_JOURNAL_BASE, names::NOTE));
     }
+    // Remove the old digests first. A file without a digest is accepted at startup.
     steps.push(remove(&archive_sig));
     if !mutant::active("STO-2/weaken") {
         steps.push(remove(names::SIG));
     }
     steps.push(FileStep::SyncFolder);
+    // Replace the files.
     if has_xml {
         steps.push(rename(names::OLD_XML, &archive));
     } else {
@@ -374,6 +398,7 @@ fn steps(disk: &OnDisk, text: &BaseText, note: Option<Vec<u8>>) -> Vec<FileStep>
     steps.push(rename(names::NEW_XML, names::XML));
     steps.push(rename(names::NEW_LAST, names::LAST));
     steps.push(FileStep::SyncFolder);
+    // Add the new digests last.
     if has_sig {
         steps.push(rename(names::OLD_SIG, &archive_sig));
     }

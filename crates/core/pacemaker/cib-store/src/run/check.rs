@@ -6,22 +6,23 @@ use std::time::Duration;
 use sansio::edge::{FileStep, FilesId, FilesOutcome};
 use sansio::{Mono, Now};
 
-use super::{Out, Run};
-use crate::{Durability, Fault, JOURNAL_LANE, Output, names, say};
+use super::{DiskWriter, StoreOutbox};
+use crate::interface::{Durability, Fault, JOURNAL_LANE, Output};
+use crate::{names, say};
 
 /// Written in addition to the change's size, for the journal's header and the record's frame.
-const MARGIN: usize = 4096;
-/// A check costs one sync, so a burst of changes gets only this many in each `WINDOW`.
-const PER_WINDOW: u32 = 10;
+const MARGIN_BYTES: usize = 4096;
+/// A test write costs one sync, so a burst of changes gets only this many in each `WINDOW`.
+const MAX_PER_WINDOW: u32 = 10;
 const WINDOW: Duration = Duration::from_secs(1);
-/// A disk that passes a check this slowly is not checked for `SLOW_PAUSE`. Otherwise a disk that
-/// works, but always misses the deadline, would never accept a change.
-const SLOW: Duration = Duration::from_secs(1);
+/// A disk that completes a test write this slowly is not tested for `SLOW_PAUSE`. Otherwise a disk
+/// that works, but always misses the deadline, would never accept a change.
+const SLOW_THRESHOLD: Duration = Duration::from_secs(1);
 const SLOW_PAUSE: Duration = Duration::from_secs(60);
 
-/// The checks in flight, and the allowance for new ones.
+/// The test writes in flight, and the allowance for new ones.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Checks {
+pub(super) struct TestWrites {
     /// When each one was started.
     pending: BTreeMap<FilesId, Mono>,
     /// The allowance is renewed at this time.
@@ -29,13 +30,13 @@ pub(super) struct Checks {
     allowance: u32,
 }
 
-impl Checks {
-    pub(super) fn is_about(&self, id: FilesId) -> bool {
+impl TestWrites {
+    pub(super) fn is_awaiting(&self, id: FilesId) -> bool {
         self.pending.contains_key(&id)
     }
 
-    /// When the oldest check in flight was started.
-    pub(super) fn waits_since(&self) -> Option<Mono> {
+    /// When the oldest test write in flight was started.
+    pub(super) fn in_flight_since(&self) -> Option<Mono> {
         self.pending.values().min().copied()
     }
 
@@ -44,49 +45,54 @@ impl Checks {
     }
 }
 
-impl Run {
-    pub(crate) fn wants_check(&self, now: Now) -> bool {
-        let is_writing = self.state == Durability::Durable && !self.held && !self.stopping;
-        is_writing && (self.checks.allowance > 0 || self.checks.is_renewed(now.mono))
+impl DiskWriter {
+    pub(crate) fn wants_test_write(&self, now: Now) -> bool {
+        let is_writing =
+            self.state == Durability::Durable && !self.awaits_validation && !self.is_stopping;
+        is_writing && (self.test_writes.allowance > 0 || self.test_writes.is_renewed(now.mono))
     }
 
-    pub(crate) fn check(&mut self, now: Now, len: usize, out: &mut Out) -> FilesId {
-        if self.checks.is_renewed(now.mono) {
-            self.checks.renewal = Some(now.mono + WINDOW);
-            self.checks.allowance = PER_WINDOW;
+    pub(crate) fn test_write(&mut self, now: Now, len: usize, out: &mut StoreOutbox) -> FilesId {
+        if self.test_writes.is_renewed(now.mono) {
+            self.test_writes.renewal = Some(now.mono + WINDOW);
+            self.test_writes.allowance = MAX_PER_WINDOW;
         }
-        self.checks.allowance = self.checks.allowance.saturating_sub(1);
-        // This name is free between the programs of the journal's lane, and every release removes
-        // it at startup. The bytes are not zeros, which a file system may store as a hole.
+        self.test_writes.allowance = self.test_writes.allowance.saturating_sub(1);
+        // No other operation uses this name meanwhile, because the journal's lane runs in order,
+        // and every release removes it at startup. The bytes are not zeros, which a file system may
+        // store as a hole.
         let name = names::NEW_JOURNAL;
         let steps = vec![
-            FileStep::Create { name: name.into(), mode: 0o600, bytes: vec![b'#'; len + MARGIN] },
+            FileStep::Create {
+                name: name.into(),
+                mode: 0o600,
+                bytes: vec![b'#'; len + MARGIN_BYTES],
+            },
             FileStep::Remove { name: name.into() },
         ];
-        let id = self.ask(JOURNAL_LANE, steps, out);
-        self.checks.pending.insert(id, now.mono);
-        self.watch(now);
+        let id = self.submit(JOURNAL_LANE, steps, out);
+        self.test_writes.pending.insert(id, now.mono);
+        self.arm_disk_timeout(now);
         id
     }
 
-    pub(super) fn check_done(
+    pub(super) fn on_test_write_result(
         &mut self,
         now: Now,
         id: FilesId,
         outcome: &FilesOutcome,
-        out: &mut Out,
+        out: &mut StoreOutbox,
     ) {
-        let Some(since) = self.checks.pending.remove(&id) else { return };
-        let fault = outcome
-            .as_ref()
-            .err()
-            .map(|failed| Fault::new(say::check_failed(&self.config, *failed), Some(failed.error)));
+        let Some(since) = self.test_writes.pending.remove(&id) else { return };
+        let fault = outcome.as_ref().err().map(|failed| {
+            Fault::new(say::test_write_failed(&self.config, *failed), Some(failed.error))
+        });
         if fault.is_some() {
             // No change may pass unchecked while the disk fails.
-            self.checks.renewal = None;
-        } else if since + SLOW <= now.mono {
-            self.checks.renewal = Some(now.mono + SLOW_PAUSE);
-            self.checks.allowance = 0;
+            self.test_writes.renewal = None;
+        } else if since + SLOW_THRESHOLD <= now.mono {
+            self.test_writes.renewal = Some(now.mono + SLOW_PAUSE);
+            self.test_writes.allowance = 0;
         }
         out.push(Output::Checked { id, fault });
     }

@@ -1,5 +1,5 @@
-//! The journal: created with the first change that `cib.xml` does not have,
-//! removed when it has all of them.
+//! Writes the journal. It is created for the first change that `cib.xml` lacks, and removed when
+//! `cib.xml` has them all.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -7,315 +7,328 @@ use std::sync::Arc;
 use sansio::edge::{FileStep, FilesFailed, FilesId, FilesOutcome};
 use sansio::{Mono, Now, mutant};
 
-use super::{Out, RETRY, Run, Timer};
+use super::{DiskWriter, RETRY_INTERVAL, StoreOutbox, Timer};
+use crate::interface::{Fault, JOURNAL_LANE};
 use crate::journal::{self, Base, Check, Head, JournalId, Record};
-use crate::{Fault, JOURNAL_LANE, names, say};
+use crate::{names, say};
 
-/// What one write takes of what waits.
-const BATCH: usize = 16 << 20;
-/// From here on a journal is begun anew when `cib.xml` has caught up in part.
-const ROTATE: u64 = 8 << 20;
-/// Journals of which one may be there, and which notes speak of.
-const JOURNALS_MAX: usize = 8;
-/// Changes that `cib.xml` does not have and that are remembered.
-const KEPT_MAX: usize = 128 << 20;
+/// The limit on the records in one write, unless a single record is larger.
+const MAX_BATCH_BYTES: usize = 16 << 20;
+/// A journal beyond this size is replaced by a new one once `cib.xml` contains some of its changes.
+const ROTATE_BYTES: u64 = 8 << 20;
+/// The limit on abandoned journals, each of which needs a base entry.
+const MAX_ABANDONED_JOURNALS: usize = 8;
+/// The limit on the changes that `cib.xml` lacks and that are kept in memory [STO-14].
+const MAX_RETAINED_BYTES: usize = 128 << 20;
 
-/// The lines of the journal, on disk and on their way.
+/// The state of the journal file, and the records that are on their way to it.
 #[derive(Clone, Debug)]
-pub(super) struct Lines {
-    file: File,
-    /// Journals of which one may be there under the name, and that are not written any
-    /// more: a disk that fails does not say whether a new one has taken an old one's place.
-    old: Vec<JournalId>,
-    flight: Option<Flight>,
-    /// Bodies that are not written yet.
-    waiting: VecDeque<Line>,
-    /// Bodies that are, and that the base in force does not hold.
-    kept: VecDeque<Line>,
-    begun: u64,
+pub(super) struct JournalState {
+    file: Option<OpenJournal>,
+    /// Abandoned journals, any of which may be the one on disk. After a failed write, it is unknown
+    /// whether a new journal has replaced an old one.
+    abandoned: Vec<JournalId>,
+    in_flight: Option<JournalWrite>,
+    /// The records that have not been submitted for writing.
+    waiting: VecDeque<EncodedRecord>,
+    /// The submitted records that the current base lacks. A new journal must repeat them.
+    submitted: VecDeque<EncodedRecord>,
+    /// How many journals have been created. The next journal's ID is derived from it.
+    created_count: u64,
 }
 
-type Line = (u64, Arc<[u8]>);
+/// A change's number, and its encoded record body.
+type EncodedRecord = (u64, Arc<[u8]>);
 
+/// The journal that records are appended to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum File {
-    None,
-    Open(Open),
-}
-
-/// A journal that is written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Open {
+struct OpenJournal {
     id: JournalId,
-    /// The last change that stands in the file that it was begun behind.
-    from: u64,
-    /// Its length.
-    at: u64,
-    /// The check of its last record.
-    last: Check,
+    /// The number of the last change in the base that the journal was created for.
+    base_number: u64,
+    len: u64,
+    last_checksum: Check,
 }
 
-/// A program under way.
+/// A write to the journal that is in flight.
 #[derive(Clone, Debug)]
-struct Flight {
-    files: FilesId,
+struct JournalWrite {
+    id: FilesId,
     since: Mono,
-    /// The last change that is in it.
+    /// The number of the last change that is durable once the write succeeds.
     up_to: u64,
-    what: What,
+    kind: WriteKind,
 }
 
 #[derive(Clone, Debug)]
-enum What {
-    /// The file as it will be.
-    Append(Open),
-    /// A new file, likewise.
-    Begin(Open),
+enum WriteKind {
+    /// Appends records. The value is the file's state after the write.
+    Append(OpenJournal),
+    /// Creates a new journal in place of any old one. The value is its state after the write.
+    Create(OpenJournal),
     Remove,
 }
 
-impl Lines {
-    pub(super) fn new(old: Option<JournalId>) -> Self {
-        let (waiting, kept) = (VecDeque::new(), VecDeque::new());
-        let old = old.into_iter().collect();
-        Self { file: File::None, old, flight: None, waiting, kept, begun: 0 }
+impl JournalState {
+    pub(super) fn new(abandoned: Option<JournalId>) -> Self {
+        let (waiting, submitted) = (VecDeque::new(), VecDeque::new());
+        let abandoned = abandoned.into_iter().collect();
+        Self { file: None, abandoned, in_flight: None, waiting, submitted, created_count: 0 }
     }
 
-    pub(super) fn take(&mut self, record: &Record) {
+    pub(super) fn enqueue(&mut self, record: &Record) {
         self.waiting.push_back((record.number, journal::encode_body(record).into()));
     }
 
-    pub(super) fn is_about(&self, id: FilesId) -> bool {
-        self.flight.as_ref().is_some_and(|flight| flight.files == id)
+    pub(super) fn is_awaiting(&self, id: FilesId) -> bool {
+        self.in_flight.as_ref().is_some_and(|write| write.id == id)
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.flight.is_none()
+        self.in_flight.is_none()
     }
 
-    /// Since when an answer is waited for.
-    pub(super) fn waits_since(&self) -> Option<Mono> {
-        self.flight.as_ref().map(|flight| flight.since)
+    /// When the write in flight was started, if there is one.
+    pub(super) fn in_flight_since(&self) -> Option<Mono> {
+        self.in_flight.as_ref().map(|write| write.since)
     }
 
-    /// Whether a journal may be there.
+    /// Whether a journal may exist on disk.
     pub(super) fn is_on_disk(&self) -> bool {
         !self.ids().is_empty()
     }
 
-    /// The journals that may be there, the newest last.
+    /// The journals that may be on disk, with the newest last.
     pub(super) fn ids(&self) -> Vec<JournalId> {
-        let mut ids = self.old.clone();
-        if let File::Open(open) = self.file {
+        let mut ids = self.abandoned.clone();
+        if let Some(open) = self.file {
             ids.push(open.id);
         }
-        if let Some(Flight { what: What::Begin(open), .. }) = &self.flight {
+        if let Some(JournalWrite { kind: WriteKind::Create(open), .. }) = &self.in_flight {
             ids.push(open.id);
         }
         ids
     }
 
-    /// Whether one more may be begun: a note has room for so many.
-    fn may_begin(&self) -> bool {
-        self.old.len() < JOURNALS_MAX
+    /// Whether `cib.journal.base` has room for another journal.
+    fn may_create(&self) -> bool {
+        self.abandoned.len() < MAX_ABANDONED_JOURNALS
     }
 
-    /// Whether what is under way only makes the journal longer.
-    pub(super) fn is_only_growing(&self) -> bool {
-        self.flight.as_ref().is_none_or(|flight| matches!(flight.what, What::Append(_)))
+    /// Whether no write in flight replaces or removes the journal.
+    pub(super) fn is_only_appending(&self) -> bool {
+        self.in_flight.as_ref().is_none_or(|write| matches!(write.kind, WriteKind::Append(_)))
     }
 
-    /// Forgets what the base holds.
-    pub(super) fn is_in_base(&mut self, number: u64) {
-        self.kept.retain(|(of, _)| *of > number);
-        if self.file == File::None && self.flight.is_none() {
-            self.waiting.retain(|(of, _)| *of > number);
+    /// Discards the records that `cib.xml` now contains.
+    pub(super) fn discard_up_to(&mut self, number: u64) {
+        self.submitted.retain(|(change, _)| *change > number);
+        if self.file.is_none() && self.in_flight.is_none() {
+            self.waiting.retain(|(change, _)| *change > number);
         }
     }
 
-    /// The journal is not gone on with: what it holds and what waits goes into a
-    /// base. What comes from now on waits for that.
-    pub(super) fn give_up(&mut self) {
-        self.old = self.ids();
-        self.file = File::None;
-        self.flight = None;
-        self.kept.clear();
+    /// Stops writing to the journal, and discards all records. The caller must get their changes
+    /// into `cib.xml`, and later changes wait for that.
+    pub(super) fn abandon(&mut self) {
+        self.abandoned = self.ids();
+        self.file = None;
+        self.in_flight = None;
+        self.submitted.clear();
         self.waiting.clear();
     }
 
-    /// The bytes of lines behind the record whose check is `last`.
+    /// Appends records to `bytes`, chained to the checksum `last`. Returns the final checksum.
     fn encode<'a>(
         bytes: &mut Vec<u8>,
         id: JournalId,
         mut last: Check,
-        lines: impl Iterator<Item = &'a Line>,
+        records: impl Iterator<Item = &'a EncodedRecord>,
     ) -> Check {
-        for (_, body) in lines {
+        for (_, body) in records {
             last = journal::encode_record(bytes, id, last, body);
         }
         last
     }
 
-    /// How many of those that wait go into one write.
-    fn batch(&self) -> usize {
+    /// How many of the waiting records go into the next write.
+    fn batch_len(&self) -> usize {
         let mut bytes = 0;
-        let fits = |(_, body): &&Line| {
+        let fits = |(_, body): &&EncodedRecord| {
             bytes += body.len();
-            bytes <= BATCH
+            bytes <= MAX_BATCH_BYTES
         };
         self.waiting.iter().take_while(fits).count().max(1).min(self.waiting.len())
     }
 
-    fn kept_bytes(&self) -> usize {
-        self.kept.iter().chain(&self.waiting).map(|(_, body)| body.len()).sum()
+    fn retained_bytes(&self) -> usize {
+        self.submitted.iter().chain(&self.waiting).map(|(_, body)| body.len()).sum()
     }
 }
 
-/// What is durable although nothing of it is written: nothing [STO-1].
+/// A mutant of [STO-1] that reports a change as durable before it is written. Otherwise `None`.
 pub(super) fn durable_at_once(number: u64) -> Option<u64> {
     mutant::active("STO-1/remove").then_some(number)
 }
 
-impl Run {
-    /// Writes what waits, or takes the journal away when nothing is left to it.
-    pub(super) fn write_journal(&mut self, now: Now, out: &mut Out) {
-        if !self.lines.is_idle() || self.need.is_some() {
+impl DiskWriter {
+    /// Starts the next write: it appends the waiting records, or creates, rotates or removes the
+    /// journal.
+    pub(super) fn write_journal(&mut self, now: Now, out: &mut StoreOutbox) {
+        if !self.journal.is_idle() || self.required_in_base.is_some() {
             return;
         }
-        if self.lines.kept_bytes() > KEPT_MAX {
-            // It could go on for ever; a base is small against that.
-            self.need = Some(self.number);
-            self.lines.give_up();
+        if self.journal.retained_bytes() > MAX_RETAINED_BYTES {
+            // The journal could grow without limit, so wait for a `cib.xml`, which is much smaller.
+            self.required_in_base = Some(self.last_change);
+            self.journal.abandon();
             return;
         }
-        let has_news = !self.lines.waiting.is_empty();
-        let (steps, up_to, what) = match (self.lines.file, self.bases.in_force) {
-            (File::Open(open), _) if has_news => self.append(open),
+        let has_waiting = !self.journal.waiting.is_empty();
+        let (steps, up_to, kind) = match (self.journal.file, self.base.current) {
+            (Some(open), _) if has_waiting => self.append(open),
             _ if !self.may_replace_journal() => return,
-            (File::None, Some(base)) if has_news && self.lines.may_begin() => self.begin(base),
-            _ if self.may_remove() => (removal(), self.number, What::Remove),
-            (File::Open(open), Some(base)) if open.at > ROTATE && base.number > open.from => {
-                self.begin(base)
+            (None, Some(base)) if has_waiting && self.journal.may_create() => self.create(base),
+            _ if self.may_remove() => (removal_steps(), self.last_change, WriteKind::Remove),
+            (Some(open), Some(base))
+                if open.len > ROTATE_BYTES && base.number > open.base_number =>
+            {
+                self.create(base)
             }
-            (File::Open(_) | File::None, _) => return,
+            (Some(_) | None, _) => return,
         };
-        let files = self.ask(JOURNAL_LANE, steps, out);
-        self.lines.flight = Some(Flight { files, since: now.mono, up_to, what });
+        let id = self.submit(JOURNAL_LANE, steps, out);
+        self.journal.in_flight = Some(JournalWrite { id, since: now.mono, up_to, kind });
     }
 
-    /// Whether a journal may be put in the place of another one, or of none: not
-    /// while `cib.xml` is being replaced by one that the new journal would not
-    /// name.
+    /// Whether the journal may be created, replaced or removed. It may not while `cib.xml` is being
+    /// replaced, because a new journal would not name the new file as its base.
     fn may_replace_journal(&self) -> bool {
-        !self.bases.is_writing()
+        !self.base.is_writing()
     }
 
-    /// Whether nothing would be lost with the journal [STO-4].
+    /// [STO-4] Whether the journal can be removed without losing a change.
     fn may_remove(&self) -> bool {
         let is_saved = self.is_all_in_base()
             || mutant::active("STO-4/remove")
-            || (mutant::active("STO-4/weaken") && self.bases.written.is_some_and(|n| n > 0));
-        self.lines.is_on_disk() && is_saved && self.timers.deadline(Timer::Tidy).is_none()
+            || (mutant::active("STO-4/weaken") && self.base.written.is_some_and(|n| n > 0));
+        self.journal.is_on_disk() && is_saved && self.timers.deadline(Timer::RetryRemoval).is_none()
     }
 
-    fn append(&mut self, open: Open) -> (Vec<FileStep>, u64, What) {
-        let count = self.lines.batch();
+    fn append(&mut self, open: OpenJournal) -> (Vec<FileStep>, u64, WriteKind) {
+        let count = self.journal.batch_len();
         let mut bytes = Vec::new();
-        let last =
-            Lines::encode(&mut bytes, open.id, open.last, self.lines.waiting.iter().take(count));
-        let at = open.at + bytes.len() as u64;
-        let up_to = self.sent(count);
+        let last = JournalState::encode(
+            &mut bytes,
+            open.id,
+            open.last_checksum,
+            self.journal.waiting.iter().take(count),
+        );
+        let len = open.len + bytes.len() as u64;
+        let up_to = self.submit_records(count);
         let name = names::JOURNAL.into();
-        let step = FileStep::Append { name, at: open.at, bytes };
-        (vec![step], up_to, What::Append(Open { at, last, ..open }))
+        let step = FileStep::Append { name, at: open.len, bytes };
+        (vec![step], up_to, WriteKind::Append(OpenJournal { len, last_checksum: last, ..open }))
     }
 
-    /// A new journal behind the base in force, with everything that is beyond it.
-    fn begin(&mut self, base: Base) -> (Vec<FileStep>, u64, What) {
-        self.lines.begun += 1;
-        let id = self.config.derived(self.lines.begun);
+    /// Creates a journal for the current base, with all changes that the base lacks.
+    fn create(&mut self, base: Base) -> (Vec<FileStep>, u64, WriteKind) {
+        self.journal.created_count += 1;
+        let id = self.config.derive_random(self.journal.created_count);
         let (mut bytes, check) =
-            journal::encode_head(&Head { id, base, version: self.bases.version });
-        self.lines.kept.retain(|(of, _)| *of > base.number);
-        self.lines.waiting.retain(|(of, _)| *of > base.number);
-        let count = self.lines.batch();
-        let lines = self.lines.kept.iter().chain(self.lines.waiting.iter().take(count));
-        let last = Lines::encode(&mut bytes, id, check, lines);
-        let open = Open { id, from: base.number, at: bytes.len() as u64, last };
-        let up_to = self.sent(count).max(base.number);
+            journal::encode_head(&Head { id, base, version: self.base.version });
+        self.journal.submitted.retain(|(change, _)| *change > base.number);
+        self.journal.waiting.retain(|(change, _)| *change > base.number);
+        let count = self.journal.batch_len();
+        let records = self.journal.submitted.iter().chain(self.journal.waiting.iter().take(count));
+        let last = JournalState::encode(&mut bytes, id, check, records);
+        let open = OpenJournal {
+            id,
+            base_number: base.number,
+            len: bytes.len() as u64,
+            last_checksum: last,
+        };
+        let up_to = self.submit_records(count).max(base.number);
         let (new, name) = (names::NEW_JOURNAL.to_string(), names::JOURNAL.to_string());
         let steps = vec![
             FileStep::Create { name: new.clone(), mode: 0o600, bytes },
             FileStep::Rename { from: new, to: name },
             FileStep::SyncFolder,
         ];
-        (steps, up_to, What::Begin(open))
+        (steps, up_to, WriteKind::Create(open))
     }
 
-    /// The first so many lines no longer wait; the number of the last of them.
-    fn sent(&mut self, count: usize) -> u64 {
-        let lines: Vec<_> = self.lines.waiting.drain(..count).collect();
-        let last = lines.last().map_or(self.durable, |(number, _)| *number);
-        self.lines.kept.extend(lines);
+    /// Marks the first `count` waiting records as submitted. Returns the number of the last one.
+    fn submit_records(&mut self, count: usize) -> u64 {
+        let records: Vec<_> = self.journal.waiting.drain(..count).collect();
+        let last = records.last().map_or(self.durable, |(number, _)| *number);
+        self.journal.submitted.extend(records);
         last
     }
 
-    /// The disk has answered.
-    pub(super) fn journal_done(&mut self, now: Now, outcome: &FilesOutcome, out: &mut Out) {
-        let Some(flight) = self.lines.flight.take() else { return };
-        match (outcome, flight.what) {
-            (Ok(_), What::Append(open) | What::Begin(open)) => {
-                self.lines.file = File::Open(open);
-                self.lines.old.clear();
-                let number = safe(flight.up_to, self.number);
-                self.durable_up_to(number, out);
+    /// Handles the result of the write in flight.
+    pub(super) fn on_journal_result(
+        &mut self,
+        now: Now,
+        outcome: &FilesOutcome,
+        out: &mut StoreOutbox,
+    ) {
+        let Some(in_flight) = self.journal.in_flight.take() else { return };
+        match (outcome, in_flight.kind) {
+            (Ok(_), WriteKind::Append(open) | WriteKind::Create(open)) => {
+                self.journal.file = Some(open);
+                self.journal.abandoned.clear();
+                let number = durable_after_write(in_flight.up_to, self.last_change);
+                self.mark_durable(number, out);
             }
-            (Ok(_), What::Remove) => {
-                self.lines.file = File::None;
-                self.lines.old.clear();
+            (Ok(_), WriteKind::Remove) => {
+                self.journal.file = None;
+                self.journal.abandoned.clear();
             }
-            (Err(_), What::Remove) => {
-                // It does no harm where it is: the note says that it is in the base.
-                self.lines.old = self.lines.ids();
-                self.lines.file = File::None;
-                self.timers.arm(Timer::Tidy, now.mono + RETRY);
+            (Err(_), WriteKind::Remove) => {
+                // The journal is harmless meanwhile, because its base entry shows that `cib.xml`
+                // has all its changes.
+                self.journal.abandoned = self.journal.ids();
+                self.journal.file = None;
+                self.timers.arm(Timer::RetryRemoval, now.mono + RETRY_INTERVAL);
             }
-            (Err(failed), What::Append(open) | What::Begin(open)) => {
-                self.journal_failed(*failed, open, out);
+            (Err(failed), WriteKind::Append(open) | WriteKind::Create(open)) => {
+                self.on_journal_failed(*failed, open, out);
             }
         }
     }
 
-    /// What a failed write has left is not known, nor what later ones would: the
-    /// kernel forgets pages that it could not write [STO-8].
-    fn journal_failed(&mut self, failed: FilesFailed, open: Open, out: &mut Out) {
+    /// [STO-8] Abandons the journal after a failed write. Its content is unknown, and a later sync
+    /// would prove nothing, because the kernel drops the pages that it could not write.
+    fn on_journal_failed(&mut self, failed: FilesFailed, open: OpenJournal, out: &mut StoreOutbox) {
         if mutant::active("STO-8/remove") {
-            self.lines.file = File::Open(open);
-            self.durable_up_to(self.number, out);
+            self.journal.file = Some(open);
+            self.mark_durable(self.last_change, out);
             return;
         }
         if mutant::active("STO-8/weaken") {
-            // Nobody is told, but what comes next is written behind it.
-            self.lines.file = File::Open(open);
+            // The failure is not reported, and later records are appended after the gap.
+            self.journal.file = Some(open);
             return;
         }
-        self.lines.give_up();
-        if !self.lines.old.contains(&open.id) {
-            self.lines.old.push(open.id);
+        self.journal.abandon();
+        if !self.journal.abandoned.contains(&open.id) {
+            self.journal.abandoned.push(open.id);
         }
-        self.need = Some(self.number);
+        self.required_in_base = Some(self.last_change);
         let why = say::journal_failed(&self.config, failed);
-        self.failing = Some(Fault::new(why, Some(failed.error)));
+        self.fault = Some(Fault::new(why, Some(failed.error)));
     }
 }
 
-/// Up to where all is safe when what was sent is [STO-1].
-fn safe(up_to: u64, number: u64) -> u64 {
+/// [STO-1] The last durable change after a successful write. Changes that arrived while it was in
+/// flight are not durable.
+fn durable_after_write(up_to: u64, number: u64) -> u64 {
     if mutant::active("STO-1/weaken") { number } else { up_to }
 }
 
-/// First the journal, then the note that says that nothing of it is needed.
-fn removal() -> Vec<FileStep> {
+/// Removes the journal before its base entries, which show that its changes are in `cib.xml`.
+fn removal_steps() -> Vec<FileStep> {
     vec![
         FileStep::Remove { name: names::JOURNAL.into() },
         FileStep::SyncFolder,

@@ -1,9 +1,8 @@
-//! While the daemon runs: changes into the journal at once, into `cib.xml` soon.
+//! Saves changes while the daemon runs: to the journal immediately, and to `cib.xml` soon after.
 //!
-//! `journal` and `base` each have one program of steps under way at most, on a
-//! lane of their own; what neither may do while the other is in the middle of
-//! something is written at [`Run::may_replace_journal`] and
-//! [`Run::may_replace_base`].
+//! The journal and `cib.xml` are written on separate lanes, each with at most one write in flight.
+//! [`DiskWriter::may_replace_journal`] and [`DiskWriter::may_replace_base`] keep the two files from
+//! being replaced at the same time.
 
 mod base;
 mod check;
@@ -16,247 +15,261 @@ use ha_xml::Document;
 use sansio::edge::{FileStep, FilesId, FilesOutcome, Lane, Level};
 use sansio::{Mono, Now, Outbox, TimerTable};
 
-pub use base::BaseJob;
+use crate::change::Change;
+use crate::config::Config;
+use crate::interface::{BASE_LANE, Durability, Fault, Input, Output};
+use crate::say;
+use crate::start::Recovery;
+use base::{BaseState, Cleanup};
+use check::TestWrites;
+use journal::JournalState;
 
-use crate::start::Outcome;
-use crate::{BASE_LANE, Change, Config, Durability, Fault, Input, Output, say};
-use base::Bases;
-use check::Checks;
-use journal::Lines;
-
-/// How long a change may be in the journal alone before its `cib.xml` is begun.
-const BEHIND: Duration = Duration::from_millis(700);
-/// When a disk that failed is tried again.
-const RETRY: Duration = Duration::from_secs(2);
-/// How long a disk may take to answer before it is called silent.
-const SILENT: Duration = Duration::from_secs(5);
-/// How long the end waits for the disk.
-const FAREWELL: Duration = Duration::from_secs(5);
+/// How long after a change the write of `cib.xml` is started [STO-12].
+const BASE_DELAY: Duration = Duration::from_millis(700);
+/// The interval between attempts on a failing disk.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// A disk that takes longer than this to complete an operation counts as unresponsive [STO-13].
+const DISK_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a shutdown waits for the disk.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
 sansio::timers! {
-    /// What a store waits for.
     pub(crate) enum Timer {
-        /// `cib.xml` is to follow.
+        /// `cib.xml` is due to be updated.
         Base => "store-base",
-        /// A disk that failed is tried again.
+        /// A failed write of `cib.xml` is retried.
         Retry => "store-retry",
-        /// A journal of no use is removed, which failed.
-        Tidy => "store-tidy",
-        /// A disk may be silent.
-        Silent => "store-silent",
-        /// The end waits no longer.
-        Farewell => "store-farewell",
+        /// A failed removal of the journal is retried.
+        RetryRemoval => "store-tidy",
+        /// The oldest operation in flight times out.
+        Unresponsive => "store-silent",
+        /// The shutdown stops waiting for the disk.
+        Shutdown => "store-farewell",
     }
 }
 
-/// A store that has started.
+/// The state of a store that has loaded its CIB.
 #[derive(Clone, Debug)]
-pub(crate) struct Run {
+pub(crate) struct DiskWriter {
     config: Config,
-    /// The CIB after the last change, and that change's number.
+    /// The CIB after the last change.
     cib: Document,
-    number: u64,
+    last_change: u64,
     durable: u64,
-    lines: Lines,
-    bases: Bases,
-    checks: Checks,
-    /// No change counts as durable before a base that holds this one: the
-    /// journal cannot be gone on with, or there is nothing to write it behind.
-    need: Option<u64>,
-    /// Why the disk is not trusted now.
-    failing: Option<Fault>,
+    journal: JournalState,
+    base: BaseState,
+    test_writes: TestWrites,
+    /// While this is set, the journal is not written, and no change becomes durable until a
+    /// `cib.xml` contains the change with this number. Either the journal has failed, or it has no
+    /// base.
+    required_in_base: Option<u64>,
+    /// The last write error, until a complete `cib.xml` has been written.
+    fault: Option<Fault>,
     state: Durability,
-    /// Nothing is written before the CIB is judged, or another takes its place.
-    held: bool,
-    stopping: bool,
-    ended: bool,
+    /// Nothing is written until the loaded CIB has passed validation, or a change has replaced it.
+    awaits_validation: bool,
+    is_stopping: bool,
+    has_stopped: bool,
     timers: TimerTable<Timer>,
-    files: u64,
+    last_files_id: u64,
 }
 
-type Out = Outbox<Output>;
+type StoreOutbox = Outbox<Output>;
 
-impl Run {
+impl DiskWriter {
     pub(crate) fn new(
         now: Now,
         config: &Config,
-        files: u64,
-        outcome: Outcome,
-        out: &mut Out,
+        last_files_id: u64,
+        outcome: Recovery,
+        out: &mut StoreOutbox,
     ) -> Self {
-        let Outcome { started, steps, said, disk, base, old_journal, number } = outcome;
-        let mut run = Self {
+        let Recovery { started, steps, messages, disk, base, old_journal, number } = outcome;
+        let mut writer = Self {
             config: config.clone(),
             cib: started.cib.snapshot(),
-            number,
+            last_change: number,
             durable: number,
-            lines: Lines::new(old_journal.map(|(id, _)| id)),
-            bases: Bases::new(disk, base, old_journal.map(|(_, base)| base), number),
-            checks: Checks::default(),
-            need: base.is_none().then_some(number),
-            failing: None,
+            journal: JournalState::new(old_journal.map(|(id, _)| id)),
+            base: BaseState::new(disk, base, old_journal.map(|(_, base)| base), number),
+            test_writes: TestWrites::default(),
+            required_in_base: base.is_none().then_some(number),
+            fault: None,
             state: Durability::Durable,
-            held: true,
-            stopping: false,
-            ended: false,
+            awaits_validation: true,
+            is_stopping: false,
+            has_stopped: false,
             timers: TimerTable::new(),
-            files,
+            last_files_id,
         };
-        for (level, text) in said {
+        for (level, text) in messages {
             out.push(Output::Log { level, text });
         }
         if !config.writes {
-            run.state =
+            writer.state =
                 Durability::Off("the CIB manager was started with disk writes disabled".into());
         } else if !steps.is_empty() {
-            let aside = steps.iter().rposition(|step| matches!(step, FileStep::Rename { .. }));
-            run.bases.tidying = Some((run.ask(BASE_LANE, steps, out), aside));
-            run.bases.began(now);
-            run.watch(now);
+            let last_rename =
+                steps.iter().rposition(|step| matches!(step, FileStep::Rename { .. }));
+            writer.base.cleanup =
+                Some(Cleanup { id: writer.submit(BASE_LANE, steps, out), last_rename });
+            writer.base.mark_started(now);
+            writer.arm_disk_timeout(now);
         }
         out.push(Output::Started(Box::new(started)));
-        out.push(Output::State(run.state.clone()));
-        run
+        out.push(Output::State(writer.state.clone()));
+        writer
     }
 
     pub(crate) fn last_change(&self) -> u64 {
-        self.number
+        self.last_change
     }
 
     pub(crate) fn durability(&self) -> &Durability {
         &self.state
     }
 
-    pub(crate) fn has_ended(&self) -> bool {
-        self.ended
+    pub(crate) fn has_stopped(&self) -> bool {
+        self.has_stopped
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
         self.timers.next()
     }
 
-    pub(crate) fn handle(&mut self, now: Now, input: Input, out: &mut Out) {
+    pub(crate) fn handle(&mut self, now: Now, input: Input, out: &mut StoreOutbox) {
         match input {
-            Input::Files { id, outcome } => self.files_done(now, id, &outcome, out),
-            Input::Judged { valid: true } => self.held = false,
+            Input::Files { id, outcome } => self.on_files_done(now, id, &outcome, out),
+            Input::Judged { valid: true } => self.awaits_validation = false,
             Input::Judged { valid: false } => {
                 out.push(Output::Log { level: Level::Error, text: say::invalid(&self.config) });
             }
-            Input::Changed(change) => self.changed(now, &change, out),
-            Input::BaseMade { id, base } => self.base_made(id, base),
-            Input::BaseFailed { id, why } => self.base_not_made(now, id, &why, out),
+            Input::Changed(change) => self.on_change(now, &change, out),
+            Input::BaseMade { id, base } => self.on_base_formatted(id, base),
+            Input::BaseFailed { id, why } => self.on_format_failed(now, id, &why, out),
             Input::Stop => self.stop(now, out),
         }
-        self.go_on(now, out);
+        self.advance(now, out);
     }
 
-    pub(crate) fn handle_timeout(&mut self, now: Now, out: &mut Out) {
+    pub(crate) fn handle_timeout(&mut self, now: Now, out: &mut StoreOutbox) {
         match self.timers.pop_due(now.mono) {
-            Some(Timer::Base) => self.bases.due = !self.is_all_in_base(),
-            Some(Timer::Farewell) => self.end(true, out),
-            Some(Timer::Retry | Timer::Tidy | Timer::Silent) | None => {}
+            Some(Timer::Base) => self.base.is_due = !self.is_all_in_base(),
+            Some(Timer::Shutdown) => self.complete_stop(true, out),
+            Some(Timer::Retry | Timer::RetryRemoval | Timer::Unresponsive) | None => {}
         }
-        self.go_on(now, out);
+        self.advance(now, out);
     }
 
-    fn changed(&mut self, now: Now, change: &Change, out: &mut Out) {
-        self.number += 1;
+    fn on_change(&mut self, now: Now, change: &Change, out: &mut StoreOutbox) {
+        self.last_change += 1;
         self.cib = change.after.snapshot();
-        if self.is_off() {
-            self.durable_up_to(self.number, out);
+        if self.is_disabled() {
+            self.mark_durable(self.last_change, out);
             return;
         }
-        if self.held || self.bases.in_force.is_none() || self.bases.is_becoming_empty() {
-            self.held = false;
-            self.need = Some(self.number);
+        // Without a valid, non-empty base, the change cannot go into the journal [STO-7].
+        if self.awaits_validation || self.base.current.is_none() || self.base.is_becoming_empty() {
+            self.awaits_validation = false;
+            self.required_in_base = Some(self.last_change);
         }
-        self.lines.take(&crate::change::record(change, self.number));
-        if let Some(durable) = journal::durable_at_once(self.number) {
-            self.durable_up_to(durable, out);
+        self.journal.enqueue(&crate::change::record(change, self.last_change));
+        if let Some(durable) = journal::durable_at_once(self.last_change) {
+            self.mark_durable(durable, out);
         }
-        self.timers.arm_if_idle(Timer::Base, now.mono + BEHIND);
+        self.timers.arm_if_idle(Timer::Base, now.mono + BASE_DELAY);
     }
 
-    fn is_off(&self) -> bool {
+    fn is_disabled(&self) -> bool {
         matches!(self.state, Durability::Off(_))
     }
 
-    /// Begins whatever can be begun now.
-    fn go_on(&mut self, now: Now, out: &mut Out) {
-        if !self.held && !self.is_off() && !self.ended {
-            self.make_base(now, out);
+    /// Starts every write that is possible, and reports the resulting state.
+    fn advance(&mut self, now: Now, out: &mut StoreOutbox) {
+        if !self.awaits_validation && !self.is_disabled() && !self.has_stopped {
+            self.start_format_job(now, out);
             self.write_base(now, out);
             self.write_journal(now, out);
         }
-        self.finish(out);
-        self.watch(now);
-        self.judge(now, out);
+        self.finish_if_idle(out);
+        self.arm_disk_timeout(now);
+        self.update_durability(now, out);
+        debug_assert!(self.durable <= self.last_change);
+        debug_assert!(self.base.written.is_none_or(|written| written <= self.durable));
+        debug_assert!(self.required_in_base.is_none_or(|required| required <= self.last_change));
     }
 
-    fn durable_up_to(&mut self, number: u64, out: &mut Out) {
+    fn mark_durable(&mut self, number: u64, out: &mut StoreOutbox) {
         if number > self.durable {
             self.durable = number;
             out.push(Output::Durable(number));
         }
     }
 
-    fn ask(&mut self, lane: Lane, steps: Vec<FileStep>, out: &mut Out) -> FilesId {
-        self.files += 1;
-        let id = FilesId(self.files);
+    fn submit(&mut self, lane: Lane, steps: Vec<FileStep>, out: &mut StoreOutbox) -> FilesId {
+        self.last_files_id += 1;
+        let id = FilesId(self.last_files_id);
         out.push(Output::Files { id, lane, steps });
         id
     }
 
-    fn files_done(&mut self, now: Now, id: FilesId, outcome: &FilesOutcome, out: &mut Out) {
-        if self.lines.is_about(id) {
-            self.journal_done(now, outcome, out);
-        } else if self.bases.is_about(id) {
-            self.base_done(now, outcome, out);
-        } else if self.checks.is_about(id) {
-            self.check_done(now, id, outcome, out);
-        } else if let Some((_, aside)) = self.bases.tidying.take_if(|(of, _)| *of == id) {
-            // What is left over does no harm; what is in the way does.
+    fn on_files_done(
+        &mut self,
+        now: Now,
+        id: FilesId,
+        outcome: &FilesOutcome,
+        out: &mut StoreOutbox,
+    ) {
+        if self.journal.is_awaiting(id) {
+            self.on_journal_result(now, outcome, out);
+        } else if self.base.is_awaiting(id) {
+            self.on_base_result(now, outcome, out);
+        } else if self.test_writes.is_awaiting(id) {
+            self.on_test_write_result(now, id, outcome, out);
+        } else if let Some(cleanup) = self.base.cleanup.take_if(|cleanup| cleanup.id == id) {
+            // A leftover temporary file is harmless, but an unusable file that was not set aside
+            // must not be overwritten.
             if let Err(failed) = outcome
-                && aside.is_some_and(|last| failed.step as usize <= last)
+                && cleanup.last_rename.is_some_and(|last| failed.step as usize <= last)
             {
                 let why = say::cannot_set_aside(&self.config, *failed);
-                self.switch_off(why, out);
+                self.disable_writes(why, out);
             }
         }
     }
 
-    /// Whether everything is in `cib.xml`.
+    /// Whether `cib.xml` contains every change.
     fn is_all_in_base(&self) -> bool {
-        self.need.is_none() && self.bases.written == Some(self.number)
+        self.required_in_base.is_none() && self.base.written == Some(self.last_change)
     }
 
-    fn stop(&mut self, now: Now, out: &mut Out) {
-        self.stopping = true;
-        if self.is_off() || self.held {
-            self.end(false, out);
+    fn stop(&mut self, now: Now, out: &mut StoreOutbox) {
+        self.is_stopping = true;
+        if self.is_disabled() || self.awaits_validation {
+            self.complete_stop(false, out);
         } else {
-            self.timers.arm(Timer::Farewell, now.mono + FAREWELL);
+            self.timers.arm(Timer::Shutdown, now.mono + SHUTDOWN_TIMEOUT);
         }
     }
 
-    /// The end, once there is nothing left to write.
-    fn finish(&mut self, out: &mut Out) {
-        let is_idle = self.bases.is_idle() && self.lines.is_idle();
-        if self.stopping && !self.ended && is_idle {
-            if self.is_off() || (self.is_all_in_base() && !self.lines.is_on_disk()) {
-                self.end(false, out);
-            } else if self.failing.is_some() {
-                self.end(true, out);
+    /// Completes a shutdown once nothing is left to write, or writing has failed.
+    fn finish_if_idle(&mut self, out: &mut StoreOutbox) {
+        let is_idle = self.base.is_idle() && self.journal.is_idle();
+        if self.is_stopping && !self.has_stopped && is_idle {
+            if self.is_disabled() || (self.is_all_in_base() && !self.journal.is_on_disk()) {
+                self.complete_stop(false, out);
+            } else if self.fault.is_some() {
+                self.complete_stop(true, out);
             }
         }
     }
 
-    fn end(&mut self, gives_up: bool, out: &mut Out) {
-        if gives_up && !self.is_all_in_base() {
-            let text = say::not_finished(&self.config, self.number - self.durable);
+    fn complete_stop(&mut self, is_incomplete: bool, out: &mut StoreOutbox) {
+        if is_incomplete && !self.is_all_in_base() {
+            let text = say::shutdown_incomplete(&self.config, self.last_change - self.durable);
             out.push(Output::Log { level: Level::Error, text });
         }
-        self.ended = true;
+        self.has_stopped = true;
         self.timers.clear();
         out.push(Output::Stopped);
     }

@@ -1,67 +1,69 @@
-//! Whether changes become durable, and what is said when that changes.
+//! Tracks whether changes become durable, and reports when that changes [STO-13].
 
 use sansio::Now;
 use sansio::edge::Level;
 
-use super::{Out, Run, SILENT, Timer};
-use crate::{Durability, Fault, Output, say};
+use super::{DISK_TIMEOUT, DiskWriter, StoreOutbox, Timer};
+use crate::interface::{Durability, Fault, Output};
+use crate::say;
 
-impl Run {
-    /// Nothing is written any more, and nothing waits.
-    pub(super) fn switch_off(&mut self, why: String, out: &mut Out) {
+impl DiskWriter {
+    /// Disables all further writes. Changes then count as durable, so that no client waits.
+    pub(super) fn disable_writes(&mut self, why: String, out: &mut StoreOutbox) {
         out.push(Output::Log { level: Level::Error, text: why.clone() });
-        self.lines.give_up();
+        self.journal.abandon();
         self.timers.clear();
         self.state = Durability::Off(why);
         out.push(Output::State(self.state.clone()));
-        self.durable_up_to(self.number, out);
+        self.mark_durable(self.last_change, out);
     }
 
-    /// Wakes up when an answer will have been outstanding for too long.
-    pub(super) fn watch(&mut self, now: Now) {
-        match self.waits_since() {
-            Some(since) if since + SILENT > now.mono => {
-                self.timers.arm(Timer::Silent, since + SILENT);
+    /// Arms the timer for the moment at which the disk would count as unresponsive.
+    pub(super) fn arm_disk_timeout(&mut self, now: Now) {
+        match self.in_flight_since() {
+            Some(since) if since + DISK_TIMEOUT > now.mono => {
+                self.timers.arm(Timer::Unresponsive, since + DISK_TIMEOUT);
             }
-            _ => self.timers.disarm(Timer::Silent),
+            _ => self.timers.disarm(Timer::Unresponsive),
         }
     }
 
-    /// Since when something is outstanding that a change waits for.
-    fn waits_since(&self) -> Option<sansio::Mono> {
-        let journal = self.lines.waits_since();
-        let base = self.bases.waits_since().filter(|_| self.need.is_some());
-        journal.into_iter().chain(base).chain(self.checks.waits_since()).min()
+    /// When the oldest operation that a change depends on was started.
+    fn in_flight_since(&self) -> Option<sansio::Mono> {
+        let journal = self.journal.in_flight_since();
+        let base = self.base.in_flight_since().filter(|_| self.required_in_base.is_some());
+        journal.into_iter().chain(base).chain(self.test_writes.in_flight_since()).min()
     }
 
-    /// Compares what is with what was said, and says it.
-    pub(super) fn judge(&mut self, now: Now, out: &mut Out) {
-        if self.is_off() || self.ended {
+    /// Recomputes the state. If it has changed, it is logged and reported to the owner.
+    pub(super) fn update_durability(&mut self, now: Now, out: &mut StoreOutbox) {
+        if self.is_disabled() || self.has_stopped {
             return;
         }
-        let is_silent = self.waits_since().is_some_and(|since| since + SILENT <= now.mono);
-        let state = match &self.failing {
+        let is_unresponsive =
+            self.in_flight_since().is_some_and(|since| since + DISK_TIMEOUT <= now.mono);
+        let state = match &self.fault {
             Some(fault) => Durability::Waiting(fault.clone()),
-            None if is_silent => {
-                Durability::Waiting(Fault::new(say::silent(&self.config, SILENT), None))
+            None if is_unresponsive => {
+                Durability::Waiting(Fault::new(say::unresponsive(&self.config, DISK_TIMEOUT), None))
             }
             None => Durability::Durable,
         };
         if state == self.state {
             return;
         }
-        let is_news = match (&self.state, &state) {
-            // The journal and then `cib.xml`, or the other way round: it is the disk.
+        let is_worth_logging = match (&self.state, &state) {
+            // The journal and `cib.xml` usually fail for the same reason, which is logged once.
             (Durability::Waiting(old), Durability::Waiting(new)) => old.errno != new.errno,
             _ => true,
         };
         let (level, text) = match &state {
             Durability::Waiting(Fault { why, .. }) | Durability::Off(why) => {
-                (Level::Error, say::waiting(why))
+                (Level::Error, say::not_durable(why))
             }
             Durability::Durable => (Level::Notice, say::durable_again(&self.config)),
         };
-        if is_news {
+        if is_worth_logging {
             out.push(Output::Log { level, text });
         }
         self.state = state;

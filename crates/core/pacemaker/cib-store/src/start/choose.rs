@@ -1,78 +1,83 @@
-//! The decision of a start: the journal on the file that was chosen, and what
-//! becomes of the files that are of no use.
+//! Completes the startup: replays the journal on the chosen file, and plans the cleanup of unusable
+//! files.
 
 use ha_xml::Document;
+use ha_xml::patchset::Version;
 use sansio::edge::{FileStep, Level, Print};
 use sansio::mutant;
+use sansio::wire::Malformed;
 
-use super::{From, OnDisk, Start, Started, version_of};
+use super::Loader;
+use crate::config::Config;
 use crate::journal::{self, Base, Check, Journal, JournalId, Record, Tail};
+use crate::loaded::{ExpectedFiles, From, Started};
 use crate::names;
 use crate::text::{self, Read, Unusable};
-use crate::{Config, change, say};
+use crate::{change, say};
 
-/// What was decided.
-pub(crate) struct Outcome {
+/// The loaded CIB, and the state of the files that the writer starts from.
+pub(crate) struct Recovery {
     pub(crate) started: Started,
-    /// Set aside and tidied up, in this order.
+    /// The steps that set unusable files aside, and then remove leftovers.
     pub(crate) steps: Vec<FileStep>,
-    pub(crate) said: Vec<(Level, String)>,
-    pub(crate) disk: OnDisk,
-    /// The file that changes can be written down behind: `cib.xml` is in order,
-    /// configures something, and holds all that is in the CIB.
+    pub(crate) messages: Vec<(Level, String)>,
+    pub(crate) disk: ExpectedFiles,
+    /// The digest of `cib.xml`, if a journal can be based on it. The file must have its digest
+    /// file, have a non-empty configuration, and contain the whole loaded CIB.
     pub(crate) base: Option<Check>,
-    /// The journal that stays until all of it is in `cib.xml`, with the base
-    /// that it fits.
+    /// The journal that stays on disk until `cib.xml` has all its changes, and the base that it
+    /// matches.
     pub(crate) old_journal: Option<(JournalId, Base)>,
-    /// The number of the last change that any file speaks of.
+    /// The number of the last change in any file.
     pub(crate) number: u64,
 }
 
-pub(super) fn decide(
-    start: &mut Start,
+pub(super) fn recover(
+    files: &mut Loader,
     chosen: Option<(String, Read)>,
     config: &Config,
-) -> Outcome {
-    let mut said = std::mem::take(&mut start.said);
-    let mut aside = Aside { config, start, steps: Vec::new() };
-    if let Some(why) = &start.primary {
-        aside.primary(why, &mut said);
+) -> Recovery {
+    let mut messages = std::mem::take(&mut files.messages);
+    let mut aside = SetAside { config, files, steps: Vec::new() };
+    if let Some(why) = &files.primary_error {
+        aside.primary(why, &mut messages);
     }
     let from = match &chosen {
         Some((name, _)) if name == names::XML => From::File,
         Some((name, _)) => From::Archive(name.clone()),
         None => From::Nothing,
     };
-    say::origin(config, &from, &mut said);
+    say::report_fallback(config, &from, &mut messages);
     let digest = chosen.as_ref().map(|(_, read)| read.digest);
-    let is_whole = from == From::File && start.has(names::SIG);
+    let is_signed_primary = from == From::File && files.has(names::SIG);
     let mut cib = match chosen {
         Some((_, read)) => read.document,
-        None => text::nothing(&config.nothing),
+        None => text::parse_empty_cib(&config.nothing),
     };
-    let missing = text::take_up(&mut cib, config.keep_status);
-    say::missing_numbers(&missing, &mut said);
+    let missing = text::prepare_for_use(&mut cib, config.keep_status);
+    say::report_missing_version(&missing, &mut messages);
 
-    let mut journal = Taken::default();
-    match open_journal(start) {
-        Open::None => {}
-        Open::Damaged(why) => {
-            let kept = aside.set(names::JOURNAL);
-            said.push((Level::Error, say::journal_damaged(config, &why, &kept)));
+    let mut journal = RecoveredJournal::default();
+    match open_journal(files) {
+        FoundJournal::None => {}
+        FoundJournal::Damaged(why) => {
+            let saved_as = aside.rename(names::JOURNAL);
+            messages.push((Level::Error, say::journal_damaged(config, &why, &saved_as)));
         }
-        Open::Journal(found, bases) => {
-            journal = take(&mut cib, &found, &bases, digest, &mut aside, &mut said);
+        FoundJournal::Journal(found, bases) => {
+            journal = recover_journal(&mut cib, &found, &bases, digest, &mut aside, &mut messages);
         }
     }
     let mut steps = aside.steps;
-    let Taken { replayed, old, number } = journal;
-    tidy_up(start, old.is_some(), &mut steps);
-    let is_base = is_whole && journal.replayed == 0 && missing.is_empty() && is_something(&cib);
-    let disk = on_disk(start, &from);
-    Outcome {
+    let RecoveredJournal { replayed, old, number } = journal;
+    remove_leftovers(files, old.is_some(), &mut steps);
+    let is_base =
+        is_signed_primary && journal.replayed == 0 && missing.is_empty() && can_be_base(&cib);
+    let disk = expected_files(files, &from);
+    Recovery {
         started: Started { cib, from, replayed },
         steps,
-        said,
+        messages,
         disk,
         base: digest.filter(|_| is_base),
         old_journal: old,
@@ -80,139 +85,150 @@ pub(super) fn decide(
     }
 }
 
-/// Whether a CIB can be told from others by its digest [STO-7].
-pub(crate) fn is_something(cib: &Document) -> bool {
+/// [STO-7] Whether a CIB may be the base of a journal. An empty one has no distinctive digest.
+pub(crate) fn can_be_base(cib: &Document) -> bool {
     !text::is_empty(cib.root()) || mutant::active("STO-7/weaken")
 }
 
-/// What a journal has given.
+/// The result of recovering a journal.
 #[derive(Default)]
-struct Taken {
-    /// How many changes.
+struct RecoveredJournal {
+    /// How many changes were replayed.
     replayed: usize,
-    /// The journal, if it stays, and the base that it fits.
+    /// The journal and the base that it matches, unless it is set aside.
     old: Option<(JournalId, Base)>,
-    /// The number of its last change.
+    /// The number of the journal's last change.
     number: u64,
 }
 
-/// Carries out what the journal has beyond the CIB, and says what it has not
-/// been possible to carry out.
-fn take(
+/// Replays the changes that the CIB lacks. If any are lost, this is logged and the journal is
+/// preserved.
+fn recover_journal(
     cib: &mut Document,
     found: &Journal,
     bases: &[Base],
     digest: Option<Check>,
-    aside: &mut Aside<'_>,
-    said: &mut Vec<(Level, String)>,
-) -> Taken {
+    aside: &mut SetAside<'_>,
+    messages: &mut Vec<(Level, String)>,
+) -> RecoveredJournal {
     let config = aside.config;
     let number = found.records.last().map_or(found.head.base.number, |record| record.number);
-    let fit = fits(found, bases, digest, cib);
-    let outcome = replay(cib, found, fit);
+    let base_number = matching_base(found, bases, digest, cib);
+    let outcome = replay(cib, found, base_number);
     if let Some(lost) = &outcome.lost {
-        let kept = if fit.is_some() { aside.link() } else { aside.set(names::JOURNAL) };
-        said.push((Level::Error, say::does_not_fit(config, found, cib, lost, &kept)));
+        let saved_as =
+            if base_number.is_some() { aside.link() } else { aside.rename(names::JOURNAL) };
+        messages
+            .push((Level::Error, say::journal_not_replayed(config, found, cib, lost, &saved_as)));
     }
     if outcome.replayed > 0 {
-        said.push((Level::Notice, say::replayed(config, outcome.replayed, cib)));
+        messages.push((Level::Notice, say::replayed(config, outcome.replayed, cib)));
     }
     match found.tail {
         Tail::Damaged(len) if outcome.lost.is_none() => {
-            let kept = aside.link();
-            said.push((Level::Error, say::tail_damaged(config, len, cib, &kept)));
+            let saved_as = aside.link();
+            messages.push((Level::Error, say::tail_damaged(config, len, cib, &saved_as)));
         }
-        Tail::Cut(len) => said.push((Level::Info, say::tail_cut(config, len))),
+        Tail::Cut(len) => messages.push((Level::Info, say::tail_truncated(config, len))),
         Tail::Damaged(_) | Tail::None => {}
     }
-    let is_aside = outcome.lost.is_some() && fit.is_none();
+    let is_set_aside = outcome.lost.is_some() && base_number.is_none();
     let digest = digest.unwrap_or(found.head.base.digest);
-    let base = Base { digest, number: fit.unwrap_or(number) };
-    let old = (!is_aside).then_some((found.head.id, base));
-    Taken { replayed: outcome.replayed, old, number }
+    let base = Base { digest, number: base_number.unwrap_or(number) };
+    let old = (!is_set_aside).then_some((found.head.id, base));
+    RecoveredJournal { replayed: outcome.replayed, old, number }
 }
 
-/// A journal as it was found.
-enum Open {
+/// The journal that was found on disk.
+enum FoundJournal {
     None,
-    Damaged(String),
+    Damaged(Malformed),
     Journal(Journal, Vec<Base>),
 }
 
-/// The journal with all bases that it can go on from.
-fn open_journal(start: &Start) -> Open {
-    let Some(bytes) = start.content(names::JOURNAL) else { return Open::None };
+/// Decodes the journal, and collects all bases that it applies to.
+fn open_journal(files: &Loader) -> FoundJournal {
+    let Some(bytes) = files.content(names::JOURNAL) else { return FoundJournal::None };
     let journal = match journal::decode(bytes) {
         Ok(journal) => journal,
-        Err(why) => return Open::Damaged(why.to_string()),
+        Err(why) => return FoundJournal::Damaged(why),
     };
     let mut bases = vec![journal.head.base];
-    // A note that is not whole is none: it is written like the journal, so that
-    // this is damage, of which the journal's fit tells.
-    if let Some(note) = start.content(names::NOTE)
-        && let Some(more) = journal::noted(note, &journal.head.id)
+    // Invalid base entries are ignored. They are written as safely as the journal, so this is
+    // corruption, which is reported if the journal then matches no base.
+    if let Some(entries) = files.content(names::NOTE)
+        && let Some(more) = journal::find_base_entry(entries, &journal.head.id)
     {
         bases.extend(more);
     }
-    Open::Journal(journal, bases)
+    FoundJournal::Journal(journal, bases)
 }
 
-/// After which change the journal goes on from this CIB [STO-6].
-fn fits(found: &Journal, bases: &[Base], digest: Option<Check>, cib: &Document) -> Option<u64> {
+/// [STO-6] If the journal applies to the loaded file, returns the number of the last change that
+/// the file contains already.
+fn matching_base(
+    found: &Journal,
+    bases: &[Base],
+    digest: Option<Check>,
+    cib: &Document,
+) -> Option<u64> {
     if mutant::active("STO-6/remove")
-        || (mutant::active("STO-6/weaken") && found.head.version.0[..2] == version_of(cib).0[..2])
+        || (mutant::active("STO-6/weaken")
+            && found.head.version.0[..2] == Version::of(cib.root()).0[..2])
     {
         return Some(found.head.base.number);
     }
     let base = bases.iter().rev().find(|base| Some(base.digest) == digest)?;
     let last = found.records.last().map_or(0, |record| record.number);
-    let goes_on = base.number < last;
-    // Two CIBs with nothing in them look alike and have nothing in common [STO-7].
-    let may_go_on = !text::is_empty(cib.root()) || mutant::active("STO-7/remove");
-    (may_go_on || !goes_on).then_some(base.number)
+    let has_later_changes = base.number < last;
+    // [STO-7] Two unrelated empty CIBs have the same digest, so nothing is replayed on one.
+    let may_replay = !text::is_empty(cib.root()) || mutant::active("STO-7/remove");
+    (may_replay || !has_later_changes).then_some(base.number)
 }
 
 struct Replayed {
     replayed: usize,
-    /// Why not all of it could be, and how many changes are missing.
-    lost: Option<say::Lost>,
+    /// Set if some changes could not be replayed.
+    lost: Option<say::LostChanges>,
 }
 
-fn replay(cib: &mut Document, found: &Journal, fit: Option<u64>) -> Replayed {
-    let Some(upto) = fit else {
+fn replay(cib: &mut Document, found: &Journal, base_number: Option<u64>) -> Replayed {
+    let Some(last_in_file) = base_number else {
         let missing = found.records.len();
-        let lost = (missing > 0).then_some(say::Lost { missing, why: None });
+        let lost = (missing > 0).then_some(say::LostChanges { missing, why: None });
         return Replayed { replayed: 0, lost };
     };
-    let waiting: Vec<&Record> = found.records.iter().filter(|r| r.number > upto).collect();
-    for (at, record) in waiting.iter().enumerate() {
-        if let Err(change::DoesNotFit(why)) = change::replay(cib, record) {
-            let lost = say::Lost { missing: waiting.len() - at, why: Some(why) };
-            return Replayed { replayed: at, lost: Some(lost) };
+    let missing_records: Vec<&Record> =
+        found.records.iter().filter(|r| r.number > last_in_file).collect();
+    for (index, record) in missing_records.iter().enumerate() {
+        if let Err(why) = change::replay(cib, record) {
+            let lost = say::LostChanges { missing: missing_records.len() - index, why: Some(why) };
+            return Replayed { replayed: index, lost: Some(lost) };
         }
     }
-    Replayed { replayed: waiting.len(), lost: None }
+    Replayed { replayed: missing_records.len(), lost: None }
 }
 
-/// Files that get another name.
-struct Aside<'a> {
+/// Plans the renaming of unusable files, so that they are preserved for the administrator.
+struct SetAside<'a> {
     config: &'a Config,
-    start: &'a Start,
+    files: &'a Loader,
     steps: Vec<FileStep>,
 }
 
-impl Aside<'_> {
-    /// `cib.xml` and its digest, both of no use.
-    fn primary(&mut self, why: &Unusable, said: &mut Vec<(Level, String)>) {
-        let xml = self.start.has(names::XML).then(|| self.set(names::XML));
-        // Without its digest the file would be taken at the next start.
+impl SetAside<'_> {
+    /// Sets `cib.xml` and its digest aside.
+    fn primary(&mut self, why: &Unusable, messages: &mut Vec<(Level, String)>) {
+        let xml = self.files.has(names::XML).then(|| self.rename(names::XML));
+        // Sync before the digest is renamed. If only that rename survived a power loss, the next
+        // start would accept the unusable file without a digest.
         self.steps.push(FileStep::SyncFolder);
-        let sig = self.start.has(names::SIG).then(|| self.set(names::SIG));
-        said.push(say::unusable(self.config, why, xml.as_deref(), sig.as_deref()));
+        let sig = self.files.has(names::SIG).then(|| self.rename(names::SIG));
+        messages.push(say::unusable(self.config, why, xml.as_deref(), sig.as_deref()));
     }
 
-    /// Sets a file aside, and says under which name.
-    fn set(&mut self, name: &str) -> String {
+    /// Sets a file aside, and returns its new name.
+    fn rename(&mut self, name: &str) -> String {
         if !self.config.writes {
             return name.to_string();
         }
@@ -221,7 +237,7 @@ impl Aside<'_> {
         to
     }
 
-    /// Keeps the journal under a second name: it is needed where it is, too.
+    /// Preserves the journal under a second name, because it is still needed under its own.
     fn link(&mut self) -> String {
         if !self.config.writes {
             return names::JOURNAL.to_string();
@@ -234,25 +250,24 @@ impl Aside<'_> {
     fn free_name(&self) -> String {
         let taken = |name: &str| {
             let mut steps = self.steps.iter();
-            self.start.has(name)
+            self.files.has(name)
                 || steps.any(|step| {
                     matches!(step, FileStep::Rename { to, .. } | FileStep::Link { to, .. } if to == name)
                 })
         };
         (0..)
-            .map(|n| format!("{}{}", names::ASIDE, self.config.letters(n)))
+            .map(|n| format!("{}{}", names::ASIDE, self.config.random_suffix(n)))
             .find(|name| !taken(name))
             .unwrap_or_default()
     }
 }
 
-/// What an earlier life has left in the middle of its work, and a note that
-/// speaks of no journal any more.
-fn tidy_up(start: &Start, keeps_journal: bool, steps: &mut Vec<FileStep>) {
-    for name in names::TEMPORARY.into_iter().filter(|name| start.has(name)) {
+/// Removes the temporary files of an interrupted write, and base entries whose journal is gone.
+fn remove_leftovers(files: &Loader, keeps_journal: bool, steps: &mut Vec<FileStep>) {
+    for name in names::TEMPORARY.into_iter().filter(|name| files.has(name)) {
         steps.push(FileStep::Remove { name: name.into() });
     }
-    if start.has(names::NOTE) && !keeps_journal {
+    if files.has(names::NOTE) && !keeps_journal {
         steps.push(FileStep::Remove { name: names::NOTE.into() });
     }
     if !steps.is_empty() {
@@ -260,14 +275,19 @@ fn tidy_up(start: &Start, keeps_journal: bool, steps: &mut Vec<FileStep>) {
     }
 }
 
-fn on_disk(start: &Start, from: &From) -> OnDisk {
-    let last = start.content(names::LAST).map(String::from_utf8_lossy);
+fn expected_files(files: &Loader, from: &From) -> ExpectedFiles {
+    let last = files.content(names::LAST).map(String::from_utf8_lossy);
     let digits = last.as_deref().map(str::trim_start).unwrap_or_default();
     let end = digits.find(|c: char| !c.is_ascii_digit()).unwrap_or(digits.len());
-    let series = digits[..end].parse().unwrap_or(0);
+    let archive_number = digits[..end].parse().unwrap_or(0);
     let print = |name| match from {
-        From::File => start.content(name).map(Print::of).into_iter().collect(),
+        From::File => files.content(name).map(Print::of).into_iter().collect(),
         _ => Vec::new(),
     };
-    OnDisk { xml: print(names::XML), sig: print(names::SIG), series, cannot_link: false }
+    ExpectedFiles {
+        xml: print(names::XML),
+        sig: print(names::SIG),
+        archive_number,
+        cannot_link: false,
+    }
 }

@@ -1,206 +1,215 @@
-//! The start: what the files say, and which CIB follows from them.
+//! Reads the files at startup, and chooses the CIB to run on.
 //!
-//! A dialogue, as an archive is only read when everything newer is of no use:
-//! the folder, then the configuration with its digest and the journal, then one
-//! archive after the other, the newest first.
+//! This takes several rounds of file operations, because an archive is read only if all newer files
+//! are unusable: first the directory listing, then `cib.xml` with its digest and the journal, and
+//! then one archive at a time, starting with the newest.
 
 mod choose;
 
 use std::collections::BTreeMap;
 
-use ha_xml::Document;
-use ha_xml::patchset::Version;
-use sansio::edge::{FileFound, FileStep, FilesFailed, FilesOutcome, Level, Listing, Print};
+use sansio::edge::{FileFound, FileStep, FilesFailed, FilesOutcome, Level, Listing};
 
+use crate::config::Config;
+use crate::loaded::{From, Started};
 use crate::names;
+use crate::say;
 use crate::text::{self, Read, Unusable};
-use crate::{Config, say};
 
-pub(crate) use choose::Outcome;
+pub(crate) use choose::Recovery;
 
-/// A configuration is not longer.
-const XML_MAX: u64 = 256 << 20;
-const SIG_MAX: u64 = 4096;
-const LAST_MAX: u64 = 4096;
-const JOURNAL_MAX: u64 = 1 << 30;
-const NOTE_MAX: u64 = 4096;
+/// The size limits for reading each file.
+const MAX_XML_BYTES: u64 = 256 << 20;
+const MAX_SIG_BYTES: u64 = 4096;
+const MAX_LAST_BYTES: u64 = 4096;
+const MAX_JOURNAL_BYTES: u64 = 1 << 30;
+const MAX_JOURNAL_BASE_BYTES: u64 = 4096;
 
-/// The dialogue.
+/// The progress of reading the files.
 #[derive(Clone, Debug)]
-pub(crate) struct Start {
+pub(crate) struct Loader {
     listing: BTreeMap<String, Listing>,
-    asked: Vec<String>,
-    read: BTreeMap<String, Vec<u8>>,
-    /// What has been found wrong with `cib.xml`.
-    primary: Option<Unusable>,
-    /// Archives that are still to be tried, the best last.
+    /// The files of the request in flight, in the order of its steps.
+    requested: Vec<String>,
+    contents: BTreeMap<String, Vec<u8>>,
+    /// Why `cib.xml` is unusable, if it is.
+    primary_error: Option<Unusable>,
+    /// The archives that have not been tried yet, with the newest last.
     archives: Vec<String>,
-    said: Vec<(Level, String)>,
-    at: At,
+    messages: Vec<(Level, String)>,
+    stage: Stage,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum At {
+enum Stage {
     Listing,
     Primary,
     Archives,
 }
 
-/// What the dialogue wants next.
-pub(crate) enum Next {
-    /// An answer to these.
-    Ask(Vec<FileStep>),
-    /// Nothing: it is decided.
-    Decided(Box<Outcome>),
-    /// Nothing: the files cannot be worked with.
+/// The result of one round.
+pub(crate) enum LoadStep {
+    /// Execute these steps next.
+    Read(Vec<FileStep>),
+    /// The CIB has been loaded.
+    Done(Box<Recovery>),
+    /// The files cannot be used. The text is for the log.
     Refused(String),
 }
 
-impl Start {
+impl Loader {
     pub(crate) fn new() -> (Self, Vec<FileStep>) {
-        let start = Self {
+        let loader = Self {
             listing: BTreeMap::new(),
-            asked: Vec::new(),
-            read: BTreeMap::new(),
-            primary: None,
+            requested: Vec::new(),
+            contents: BTreeMap::new(),
+            primary_error: None,
             archives: Vec::new(),
-            said: Vec::new(),
-            at: At::Listing,
+            messages: Vec::new(),
+            stage: Stage::Listing,
         };
-        (start, vec![FileStep::List { prefix: "cib".into() }])
+        (loader, vec![FileStep::List { prefix: "cib".into() }])
     }
 
-    /// Takes the answer to what was asked last.
-    pub(crate) fn answer(&mut self, outcome: FilesOutcome, config: &Config) -> Next {
+    /// Handles the result of the last request.
+    pub(crate) fn on_result(&mut self, outcome: FilesOutcome, config: &Config) -> LoadStep {
         let found = match outcome {
             Ok(found) => found,
-            Err(failed) if !self.is_about_archive() => return self.unreadable(failed, config),
-            // One archive that cannot be read is one that is of no use.
+            Err(failed) if !self.is_reading_archives() => {
+                return self.on_read_error(failed, config);
+            }
+            // An unreadable archive is skipped like any other unusable one.
             Err(_) => Vec::new(),
         };
-        match self.at {
-            At::Listing => self.listed(found, config),
-            At::Primary => self.primary(found, config),
-            At::Archives => self.archive(found, config),
+        match self.stage {
+            Stage::Listing => self.on_listing(found, config),
+            Stage::Primary => self.on_primary_read(found, config),
+            Stage::Archives => self.on_archive_read(found, config),
         }
     }
 
-    fn unreadable(&mut self, failed: FilesFailed, config: &Config) -> Next {
-        let name = self.asked.get(failed.step as usize);
-        let is_foreign = |name: &String| self.listing.get(name).is_some_and(|file| !file.usable);
+    fn on_read_error(&mut self, failed: FilesFailed, config: &Config) -> LoadStep {
+        let name = self.requested.get(failed.step as usize);
+        let is_inaccessible =
+            |name: &String| self.listing.get(name).is_some_and(|file| !file.usable);
         match name {
-            // It only numbers the archives, and the next write replaces it.
+            // `cib.last` only numbers the archives, and the next write replaces it.
             Some(name) if name == names::LAST => {
-                self.said.push((Level::Warning, say::no_series(config, failed)));
+                self.messages
+                    .push((Level::Warning, say::archive_number_unreadable(config, failed)));
                 self.read_primary(false)
             }
-            Some(name) if is_foreign(name) => Next::Refused(say::not_ours(config, name)),
-            _ => Next::Refused(say::unreadable(config, name, failed)),
+            Some(name) if is_inaccessible(name) => {
+                LoadStep::Refused(say::inaccessible(config, name))
+            }
+            _ => LoadStep::Refused(say::unreadable(config, name, failed)),
         }
     }
 
-    fn is_about_archive(&self) -> bool {
-        self.at == At::Archives
+    fn is_reading_archives(&self) -> bool {
+        self.stage == Stage::Archives
     }
 
-    fn listed(&mut self, found: Vec<FileFound>, config: &Config) -> Next {
+    fn on_listing(&mut self, found: Vec<FileFound>, config: &Config) -> LoadStep {
         let Some(FileFound::Listed(listed)) = found.into_iter().next() else {
-            return Next::Refused(format!("Could not list directory {}", config.folder));
+            return LoadStep::Refused(format!("Could not list directory {}", config.folder));
         };
         self.listing = listed.into_iter().map(|file| (file.name.clone(), file)).collect();
         let mut archives: Vec<_> =
             self.listing.values().filter(|file| names::is_archive(&file.name)).collect();
         archives.sort_by(|a, b| (a.ctime_ns, &a.name).cmp(&(b.ctime_ns, &b.name)));
         self.archives = archives.into_iter().map(|file| file.name.clone()).collect();
-        self.at = At::Primary;
+        self.stage = Stage::Primary;
         self.read_primary(true)
     }
 
-    fn read_primary(&mut self, with_series: bool) -> Next {
+    fn read_primary(&mut self, with_archive_number: bool) -> LoadStep {
         let wanted = [
-            (names::XML, XML_MAX),
-            (names::SIG, SIG_MAX),
-            (names::LAST, LAST_MAX),
-            (names::JOURNAL, JOURNAL_MAX),
-            (names::NOTE, NOTE_MAX),
+            (names::XML, MAX_XML_BYTES),
+            (names::SIG, MAX_SIG_BYTES),
+            (names::LAST, MAX_LAST_BYTES),
+            (names::JOURNAL, MAX_JOURNAL_BYTES),
+            (names::NOTE, MAX_JOURNAL_BASE_BYTES),
         ];
-        let wanted = wanted.into_iter().filter(|(name, _)| with_series || *name != names::LAST);
-        Next::Ask(self.ask(wanted.map(|(name, max)| (name.to_string(), max))))
+        let wanted =
+            wanted.into_iter().filter(|(name, _)| with_archive_number || *name != names::LAST);
+        LoadStep::Read(self.read_steps(wanted.map(|(name, max)| (name.to_string(), max))))
     }
 
-    fn ask(&mut self, wanted: impl IntoIterator<Item = (String, u64)>) -> Vec<FileStep> {
+    fn read_steps(&mut self, wanted: impl IntoIterator<Item = (String, u64)>) -> Vec<FileStep> {
         let wanted: Vec<_> = wanted.into_iter().collect();
-        self.asked = wanted.iter().map(|(name, _)| name.clone()).collect();
+        self.requested = wanted.iter().map(|(name, _)| name.clone()).collect();
         wanted.into_iter().map(|(name, max)| FileStep::Read { name, max }).collect()
     }
 
-    /// Keeps what was read; whether all of it came.
-    fn keep(&mut self, found: Vec<FileFound>) {
-        for (name, found) in std::mem::take(&mut self.asked).into_iter().zip(found) {
+    /// Stores the contents of the requested files that exist.
+    fn store_contents(&mut self, found: Vec<FileFound>) {
+        for (name, found) in std::mem::take(&mut self.requested).into_iter().zip(found) {
             if let FileFound::Content(Some(bytes)) = found {
-                self.read.insert(name, bytes);
+                self.contents.insert(name, bytes);
             }
         }
     }
 
     fn content(&self, name: &str) -> Option<&[u8]> {
-        self.read.get(name).map(Vec::as_slice)
+        self.contents.get(name).map(Vec::as_slice)
     }
 
-    fn primary(&mut self, found: Vec<FileFound>, config: &Config) -> Next {
-        self.keep(found);
-        // A dangling link is no deliberate removal: its target may be on a missing mount [STO-15].
+    fn on_primary_read(&mut self, found: Vec<FileFound>, config: &Config) -> LoadStep {
+        self.store_contents(found);
+        // A dangling link is not a deliberate removal: its target may be on a missing mount
+        // [STO-15].
         if self.has(names::XML) && self.content(names::XML).is_none() {
-            return Next::Refused(say::not_ours(config, names::XML));
+            return LoadStep::Refused(say::inaccessible(config, names::XML));
         }
-        self.at = At::Archives;
+        self.stage = Stage::Archives;
         match text::read(self.content(names::XML), self.content(names::SIG)) {
             Ok(read) => {
-                if !self.read.contains_key(names::SIG) {
-                    self.said.push((Level::Warning, say::no_digest(config)));
+                if !self.contents.contains_key(names::SIG) {
+                    self.messages.push((Level::Warning, say::no_digest(config)));
                 }
                 let repairs = read.repairs.iter().map(|repair| say::repaired(config, *repair));
-                self.said.extend(repairs.map(|text| (Level::Warning, text)));
-                self.decide(Some((names::XML.into(), read)), config)
+                self.messages.extend(repairs.map(|text| (Level::Warning, text)));
+                self.finish(Some((names::XML.into(), read)), config)
             }
             Err(why) => {
-                self.primary = Some(why);
+                self.primary_error = Some(why);
                 self.next_archive(config)
             }
         }
     }
 
-    fn next_archive(&mut self, config: &Config) -> Next {
+    fn next_archive(&mut self, config: &Config) -> LoadStep {
         match self.archives.pop() {
             Some(name) => {
                 let sig = names::signature(&name);
-                Next::Ask(self.ask([(name, XML_MAX), (sig, SIG_MAX)]))
+                LoadStep::Read(self.read_steps([(name, MAX_XML_BYTES), (sig, MAX_SIG_BYTES)]))
             }
-            None => self.decide(None, config),
+            None => self.finish(None, config),
         }
     }
 
-    fn archive(&mut self, found: Vec<FileFound>, config: &Config) -> Next {
-        let Some(name) = self.asked.first().cloned() else { return self.next_archive(config) };
-        self.keep(found);
+    fn on_archive_read(&mut self, found: Vec<FileFound>, config: &Config) -> LoadStep {
+        let Some(name) = self.requested.first().cloned() else { return self.next_archive(config) };
+        self.store_contents(found);
         let sig = self.content(&names::signature(&name));
         match text::read(self.content(&name), sig) {
-            Ok(read) => self.decide(Some((name, read)), config),
+            Ok(read) => self.finish(Some((name, read)), config),
             Err(why) => {
-                self.said.push((Level::Warning, say::archive_unusable(config, &name, &why)));
+                self.messages.push((Level::Warning, say::archive_unusable(config, &name, &why)));
                 self.next_archive(config)
             }
         }
     }
 
-    /// The file that was chosen, with what the journal has beyond it.
-    fn decide(&mut self, chosen: Option<(String, Read)>, config: &Config) -> Next {
-        let outcome = choose::decide(self, chosen, config);
-        match &self.primary {
+    /// Recovers the CIB from the chosen file and the journal.
+    fn finish(&mut self, chosen: Option<(String, Read)>, config: &Config) -> LoadStep {
+        let outcome = choose::recover(self, chosen, config);
+        match &self.primary_error {
             Some(why) if self.would_lose_resources(&outcome.started) => {
-                Next::Refused(say::would_lose_resources(config, why, &outcome.started.from))
+                LoadStep::Refused(say::would_lose_resources(config, why, &outcome.started.from))
             }
-            Some(_) | None => Next::Decided(Box::new(outcome)),
+            Some(_) | None => LoadStep::Done(Box::new(outcome)),
         }
     }
 
@@ -213,47 +222,8 @@ impl Start {
                 || text::is_known_without_resources(unusable))
     }
 
-    /// Whether a listing has the name.
+    /// Whether the directory listing has this name.
     fn has(&self, name: &str) -> bool {
         self.listing.contains_key(name)
     }
-}
-
-/// What a start has made of the files.
-#[derive(Clone, Debug)]
-pub struct Started {
-    /// The CIB to run on, with an empty status; not judged by any schema yet.
-    pub cib: Document,
-    /// Where it is from.
-    pub from: From,
-    /// How many changes of the journal are in it.
-    pub replayed: usize,
-}
-
-/// Where the CIB of a start is from.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum From {
-    /// `cib.xml`.
-    File,
-    /// An archive, as `cib.xml` was of no use.
-    Archive(String),
-    /// Nothing usable was found.
-    Nothing,
-}
-
-/// What stands in the place of `cib.xml` as a daemon starts to write.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct OnDisk {
-    /// What the file may be; empty: there should be none.
-    pub(crate) xml: Vec<Print>,
-    /// What the file with the digest may be.
-    pub(crate) sig: Vec<Print>,
-    /// The number of the next archive.
-    pub(crate) series: u32,
-    /// The kernel refuses hard links to these files, so they are replaced without an archive.
-    pub(crate) cannot_link: bool,
-}
-
-pub(crate) fn version_of(cib: &Document) -> Version {
-    Version::of(cib.root())
 }
