@@ -6,7 +6,7 @@ use cli_help::Opt;
 use pcmk_daemon::{Arguments, Program, Word};
 use pcmk_types::options::Daemon;
 
-/// Where the CIB's files are.
+/// The default directory of the CIB's files.
 pub(crate) const CIB_ROOT: &str = "/var/lib/pacemaker/cib";
 
 const OPTIONS: &[Opt] = &[
@@ -40,32 +40,31 @@ pub(crate) const PROGRAM: Program = Program {
     single_word: false,
 };
 
-/// How to run.
+/// The options of a daemon that serves clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Run {
+pub(crate) struct ServeOptions {
     pub(crate) stand_alone: bool,
     pub(crate) disk_writes: bool,
     pub(crate) root: PathBuf,
     pub(crate) verbose: u32,
 }
 
-/// What to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
-    /// Bring the files in this folder up to date.
+    /// Apply the journal in this directory to `cib.xml`, and exit.
     Settle(PathBuf),
-    Run(Run),
+    Serve(ServeOptions),
 }
 
 impl Command {
-    pub(crate) fn new(given: &Arguments) -> Self {
-        let root = given.value("cib-root").map_or_else(|| PathBuf::from(CIB_ROOT), PathBuf::from);
-        if given.has("settle") {
-            return Self::Settle(given.value("settle").map_or(root, PathBuf::from));
+    pub(crate) fn new(args: &Arguments) -> Self {
+        let root = args.value("cib-root").map_or_else(|| PathBuf::from(CIB_ROOT), PathBuf::from);
+        if args.has("settle") {
+            return Self::Settle(args.value("settle").map_or(root, PathBuf::from));
         }
-        let stand_alone = given.has("stand-alone");
-        let disk_writes = given.has("disk-writes") || !stand_alone;
-        Self::Run(Run { stand_alone, disk_writes, root, verbose: given.logs.verbosity })
+        let stand_alone = args.has("stand-alone");
+        let disk_writes = args.has("disk-writes") || !stand_alone;
+        Self::Serve(ServeOptions { stand_alone, disk_writes, root, verbose: args.logs.verbosity })
     }
 }
 
@@ -80,14 +79,14 @@ mod tests {
     }
 
     fn command(line: &str) -> Command {
-        let Some(Request::Serve(given)) = parsed(line) else { panic!("{line}: does not run") };
-        Command::new(&given)
+        let Some(Request::Serve(args)) = parsed(line) else { panic!("{line}: does not run") };
+        Command::new(&args)
     }
 
     #[test]
     fn options_are_those_of_the_reference() {
         let run = |stand_alone, disk_writes, root: &str, verbose| {
-            Command::Run(Run { stand_alone, disk_writes, root: root.into(), verbose })
+            Command::Serve(ServeOptions { stand_alone, disk_writes, root: root.into(), verbose })
         };
         assert_eq!(command(""), run(false, true, CIB_ROOT, 0));
         assert_eq!(command("-s -r /x -qQ"), run(true, false, "/x", 0));

@@ -1,35 +1,46 @@
-//! Whether the cluster's user can write where the CIB is.
+//! Checks that the cluster user can write to the CIB directory.
 
+use std::error::Error;
 use std::fs::Metadata;
+use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use pcmk_client::ipc::ClusterUser;
 
-/// Looks at the folder itself, as Pacemaker's daemons do (`pcmk__daemon_can_write`).
-///
-/// # Errors
-/// Why it cannot be used, and what would help.
-pub(crate) fn check(folder: &Path) -> Result<(), String> {
-    let user = ClusterUser::find()?;
-    let metadata = std::fs::metadata(folder).map_err(|why| why.to_string())?;
+/// Why the CIB directory cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DirectoryError {
+    #[error("{0}")]
+    NoClusterUser(Box<dyn Error>),
+    #[error(transparent)]
+    Inaccessible(#[from] io::Error),
+    #[error("it is not a directory")]
+    NotADirectory,
+    #[error(
+        "it must be owned by the cluster user or group, and readable and writable by that owner \
+         (chown {uid}:{gid})"
+    )]
+    NotWritable { uid: u32, gid: u32 },
+}
+
+/// Checks the directory's owner and mode, as upstream's `pcmk__daemon_can_write` does.
+pub(crate) fn check(directory: &Path) -> Result<(), DirectoryError> {
+    let user = ClusterUser::find().map_err(|error| DirectoryError::NoClusterUser(error.into()))?;
+    let metadata = std::fs::metadata(directory)?;
     if !metadata.is_dir() {
-        return Err("it is not a directory".into());
+        return Err(DirectoryError::NotADirectory);
     }
     match is_writable(&metadata, user.uid, user.gid) {
         true => Ok(()),
-        false => Err(format!(
-            "it must be owned by the cluster user or group, and readable and writable by that \
-             owner (chown {}:{})",
-            user.uid, user.gid
-        )),
+        false => Err(DirectoryError::NotWritable { uid: user.uid, gid: user.gid }),
     }
 }
 
-fn is_writable(folder: &Metadata, uid: u32, gid: u32) -> bool {
-    let (mode, reads_and_writes) = (folder.mode(), 0o6);
-    let by_user = folder.uid() == uid && mode >> 6 & reads_and_writes == reads_and_writes;
-    let by_group = folder.gid() == gid && mode >> 3 & reads_and_writes == reads_and_writes;
+fn is_writable(directory: &Metadata, uid: u32, gid: u32) -> bool {
+    let (mode, read_write) = (directory.mode(), 0o6);
+    let by_user = directory.uid() == uid && mode >> 6 & read_write == read_write;
+    let by_group = directory.gid() == gid && mode >> 3 & read_write == read_write;
     by_user || by_group
 }
 
@@ -39,19 +50,21 @@ mod tests {
 
     #[test]
     fn owner_and_group_are_looked_at() {
-        let folder = std::env::temp_dir().join(format!("based-folder-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
+        let directory = std::env::temp_dir().join(format!("based-folder-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
         let set = |mode| {
             use std::os::unix::fs::PermissionsExt;
-            std::fs::set_permissions(&folder, std::fs::Permissions::from_mode(mode)).unwrap();
-            std::fs::metadata(&folder).unwrap()
+            std::fs::set_permissions(&directory, std::fs::Permissions::from_mode(mode)).unwrap();
+            std::fs::metadata(&directory).unwrap()
         };
-        let made = set(0o750);
-        let (uid, gid) = (made.uid(), made.gid());
-        assert!(is_writable(&made, uid, gid + 1) && !is_writable(&made, uid + 1, gid));
+        let metadata = set(0o750);
+        let (uid, gid) = (metadata.uid(), metadata.gid());
+        assert!(is_writable(&metadata, uid, gid + 1) && !is_writable(&metadata, uid + 1, gid));
         assert!(!is_writable(&set(0o550), uid, gid + 1));
-        assert!(is_writable(&set(0o070), uid + 1, gid) && !is_writable(&made, uid + 1, gid + 1));
-        std::fs::remove_dir_all(&folder).unwrap();
-        assert!(check(&folder).unwrap_err().contains("No such file"));
+        assert!(
+            is_writable(&set(0o070), uid + 1, gid) && !is_writable(&metadata, uid + 1, gid + 1)
+        );
+        std::fs::remove_dir_all(&directory).unwrap();
+        assert!(check(&directory).unwrap_err().to_string().contains("No such file"));
     }
 }

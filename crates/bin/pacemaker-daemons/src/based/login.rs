@@ -18,18 +18,18 @@ use nix::unistd::{Group, Pid, User, getpid};
 
 const GROUP: &str = "haclient";
 
-/// The least time that a refusal takes. It limits the rate of guesses, processes and log lines,
-/// also for refusals that PAM does not delay.
+/// The minimum time that a refusal takes. It limits the rate of guesses, processes and log lines,
+/// even for refusals that PAM does not delay.
 const REFUSAL_DELAY: Duration = Duration::from_secs(2);
 
-/// A little less than the daemon allows, so that this process can end its own children.
+/// A little less than the daemon allows, so that this process can kill its own children.
 const TIMEOUT_MS: u16 = 19_000;
 
 /// More than the largest message that a client can send before its login.
-const INPUT_MAX_BYTES: u64 = 64 << 10;
+const MAX_INPUT_BYTES: u64 = 64 << 10;
 
 enum Refusal {
-    Input,
+    NoCredentials,
     UnknownUser,
     NotMember,
     Pam(system_libs::pam::LoginError),
@@ -38,7 +38,7 @@ enum Refusal {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Input => f.write_str("the login check received no credentials"),
+            Self::NoCredentials => f.write_str("the login check received no credentials"),
             Self::UnknownUser => f.write_str("the user does not exist"),
             Self::NotMember => write!(f, "the user is not a member of {GROUP}"),
             Self::Pam(error) if prctl::get_no_new_privs() == Ok(true) => write!(
@@ -74,7 +74,7 @@ pub(crate) fn check(service: &str) -> ExitCode {
     let Some(mut output) = output else { return ExitCode::FAILURE };
     let _ = prctl::set_name(c"cib-login");
     if let Ok(pipe) = output.try_clone() {
-        std::thread::spawn(move || watch(&pipe));
+        std::thread::spawn(move || run_watchdog(&pipe));
     }
     match verify(service) {
         Ok(()) if output.write_all(ACCEPTED.as_bytes()).is_ok() => ExitCode::SUCCESS,
@@ -89,9 +89,9 @@ pub(crate) fn check(service: &str) -> ExitCode {
 
 fn verify(service: &str) -> Result<(), Refusal> {
     let mut input = String::new();
-    let read = std::io::stdin().take(INPUT_MAX_BYTES).read_to_string(&mut input);
-    let (name, password) = read.ok().and_then(|_| decode(&input)).ok_or(Refusal::Input)?;
-    // Some directories ignore the case of a name, but ACLs do not.
+    let read = std::io::stdin().take(MAX_INPUT_BYTES).read_to_string(&mut input);
+    let (name, password) = read.ok().and_then(|_| decode(&input)).ok_or(Refusal::NoCredentials)?;
+    // Some user directories ignore the case of a name, but ACLs do not.
     let user = User::from_name(name).ok().flatten().filter(|user| user.name == name);
     let user = user.ok_or(Refusal::UnknownUser)?;
     // The group is checked first, so that a client cannot make PAM lock out other accounts.
@@ -103,9 +103,9 @@ fn verify(service: &str) -> Result<(), Refusal> {
     system_libs::pam::check(service, name, password, &address).map_err(Refusal::Pam)
 }
 
-/// Ends a check that has timed out, or whose daemon has closed the pipe. Otherwise a hung check
+/// Kills a check that has timed out, or whose daemon has closed the pipe. Otherwise a hung check
 /// would outlive the daemon, and pacemakerd would mistake it for a running CIB manager.
-fn watch(mut pipe: &File) {
+fn run_watchdog(mut pipe: &File) {
     let timeout = PollTimeout::from(TIMEOUT_MS);
     while poll(&mut [PollFd::new(pipe.as_fd(), PollFlags::empty())], timeout).is_err() {}
     // pam_exec gives its command a new session, which the daemon's signals would not reach.
@@ -115,7 +115,7 @@ fn watch(mut pipe: &File) {
         .flat_map(|list| list.split_whitespace().flat_map(str::parse))
         .map(Pid::from_raw)
         .collect();
-    // This comes first, so that the output cannot be an acceptance whatever PAM makes of the kill.
+    // Write this first, so that the output cannot be an acceptance, however PAM reacts to the kill.
     let _ = write!(pipe, "PAM did not answer in time");
     for child in children {
         let _ = killpg(child, Signal::SIGKILL).or_else(|_| kill(child, Signal::SIGKILL));

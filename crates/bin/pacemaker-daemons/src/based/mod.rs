@@ -1,8 +1,8 @@
-//! pacemaker-based: reads the CIB's files, opens its sockets, and lets the
-//! driver run the core of the crate `based`.
+//! The `pacemaker-based` program: it checks the environment, opens the IPC services, and runs the
+//! core from the `based` crate.
 //!
-//! Command line, exit status, files, environment and log lines are those of
-//! Pacemaker's CIB manager, where tools and administrators depend on them.
+//! The command line, exit statuses, files, environment variables and log lines are those of
+//! Pacemaker's CIB manager wherever tools and administrators depend on them.
 
 mod arguments;
 mod folder;
@@ -13,7 +13,7 @@ mod start;
 
 use std::process::ExitCode;
 
-use arguments::{Command, Run};
+use arguments::{Command, ServeOptions};
 use host::Service;
 use host::privileges::Role;
 use pcmk_daemon::{Environment, Options, Started};
@@ -22,13 +22,13 @@ use sansio::edge::Level;
 /// The daemon's name, in logs and in the settings that name daemons.
 const DAEMON: &str = "pacemaker-based";
 
-/// `crm_exit_t` of what happens before there is a core.
+/// The `crm_exit_t` values for failures before the core starts.
 mod exit {
     pub(crate) const NO_INPUT: u8 = 66;
     pub(crate) const FATAL: u8 = 100;
 }
 
-/// The program: the status that it ends with.
+/// Runs the program, and returns its exit status.
 pub fn main() -> ExitCode {
     let args: Vec<_> = std::env::args_os().collect();
     if let [_, first, service] = &args[..]
@@ -36,36 +36,36 @@ pub fn main() -> ExitCode {
     {
         return login::check(&service.to_string_lossy());
     }
-    arguments::PROGRAM.run(args, |given| match Command::new(given) {
-        Command::Settle(folder) => settle::settle(&folder),
-        Command::Run(run) => serve(run),
+    arguments::PROGRAM.run(args, |parsed| match Command::new(parsed) {
+        Command::Settle(directory) => settle::settle(&directory),
+        Command::Serve(options) => serve(options),
     })
 }
 
-fn serve(run: Run) -> ExitCode {
+fn serve(args: ServeOptions) -> ExitCode {
     let environment = Environment::of_process();
-    let options = Options { verbosity: run.verbose, log_files: Vec::new() };
+    let options = Options { verbosity: args.verbose, log_files: Vec::new() };
     let Started { config: mut process, warnings } =
         pcmk_daemon::start(Role::Based, &environment, &options);
-    process.state_folder = Some(run.root.clone());
+    process.state_folder = Some(args.root.clone());
     process.recorder = pcmk_daemon::recorder();
     if pcmk_client::ipc::Client::connect(based::SERVICES[0]).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
         host::say_once(&process, "main", &[(Level::Error, &why)]);
         return ExitCode::SUCCESS;
     }
-    if run.root != std::path::Path::new(arguments::CIB_ROOT) {
-        let text = format!("Using custom config location: {}", run.root.display());
+    if args.root != std::path::Path::new(arguments::CIB_ROOT) {
+        let text = format!("Using custom config location: {}", args.root.display());
         host::say_once(&process, "main", &[(Level::Notice, &text)]);
     }
-    if let Err(why) = folder::check(&run.root) {
-        let root = run.root.display();
+    if let Err(why) = folder::check(&args.root) {
+        let root = args.root.display();
         eprintln!("ERROR: Bad permissions on {root} (see logs for details)");
         let text = format!("Terminating due to bad permissions on {root}: {why}");
         return fail(&process, exit::FATAL, &text);
     }
     if let Some(privileges) = &mut process.privileges {
-        privileges.no_new_privs &= !login::may_be_needed(&run.root);
+        privileges.no_new_privs &= !login::may_be_needed(&args.root);
     }
     for name in based::SERVICES {
         match pcmk_client::ipc::service(name) {
@@ -73,8 +73,8 @@ fn serve(run: Run) -> ExitCode {
                 config.limits.queue_blocked_messages = BACKLOG_MESSAGES;
                 config.limits.queue_blocked_bytes = BACKLOG_BYTES;
                 config.limits.queue_messages = based::DAEMON_BACKLOG;
-                config.limits.queue_bytes = QUEUE_BYTES;
-                config.limits.queue_bytes_of_all = 2 * QUEUE_BYTES;
+                config.limits.queue_bytes = DAEMON_BACKLOG_BYTES;
+                config.limits.queue_bytes_of_all = 2 * DAEMON_BACKLOG_BYTES;
                 process.services.push(Service { config, rule, waits_for_ready: true });
             }
             Err(why) => return fail(&process, exit::FATAL, &why),
@@ -86,17 +86,18 @@ fn serve(run: Run) -> ExitCode {
             host::log::say("main", Level::Warning, &warning);
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker CIB manager");
-        start::core(now, &run, &environment)
+        start::core(now, &args, &environment).map_err(|error| error.to_string())
     })
 }
 
-/// What may wait for a client before it is told to be slow, by Pacemaker's
-/// default; daemons of the cluster may go on up to the bounds below.
+/// A client with a larger backlog is reported to the core as blocked, and evicted unless it is a
+/// cluster daemon [BASED-5]. The number of messages is Pacemaker's default.
 const BACKLOG_MESSAGES: usize = 500;
 const BACKLOG_BYTES: usize = 32 << 20;
-const QUEUE_BYTES: usize = 256 << 20;
+/// The backlog that a cluster daemon may have [BASED-22].
+const DAEMON_BACKLOG_BYTES: usize = 256 << 20;
 
-/// Ends before there is a daemon.
+/// Logs an error that prevents startup.
 fn fail(process: &host::Config, code: u8, why: &str) -> ExitCode {
     host::say_once(process, "main", &[(Level::Error, why)]);
     ExitCode::from(code)

@@ -1,9 +1,11 @@
-//! `--settle`: the files of a daemon that has ended, made ready for others.
+//! `--settle`: applies the journal of a stopped daemon to `cib.xml`, so that other programs can
+//! read the file.
 //!
-//! A daemon that was killed may leave changes in `cib.journal` that `cib.xml` does
-//! not have. Units run this behind the daemon, scripts before the packages are
-//! removed, and administrators before another program reads the file.
+//! A daemon that was killed may leave changes in `cib.journal` that `cib.xml` lacks. The systemd
+//! unit runs this after the daemon, and package scripts before a removal. Administrators run it
+//! before another program reads the file.
 
+use std::error::Error;
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -18,12 +20,12 @@ use sansio::edge::Level;
 
 use crate::based::DAEMON;
 
-/// How long a daemon that is about to end is waited for.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long to wait for an exiting daemon to release the files.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Settles the files in a folder; 0 also where there is nothing to do.
-pub(crate) fn settle(folder: &Path) -> ExitCode {
-    let (code, lines) = settled(folder);
+/// Settles the files in a directory. It also succeeds if there is nothing to do.
+pub(crate) fn settle(directory: &Path) -> ExitCode {
+    let (code, lines) = try_settle(directory);
     let environment = Environment::of_process();
     let options = Options { verbosity: 0, log_files: Vec::new() };
     let process = pcmk_daemon::start(Role::Based, &environment, &options).config;
@@ -35,44 +37,59 @@ pub(crate) fn settle(folder: &Path) -> ExitCode {
     ExitCode::from(code.status())
 }
 
-fn settled(folder: &Path) -> (Exit, Vec<(Level, String)>) {
+/// Returns the exit status and the lines to log.
+fn try_settle(directory: &Path) -> (Exit, Vec<(Level, String)>) {
     let failed = |code, why: String| (code, vec![(Level::Error, why)]);
-    if !folder.exists() {
+    if !directory.exists() {
         return (Exit::OK, Vec::new());
     }
-    if let Err((code, why)) = become_cluster_user() {
-        return failed(code, why);
+    if let Err(error) = become_cluster_user() {
+        return failed(error.exit_code(), error.to_string());
     }
-    match pcmk_client::cib_files::settle(folder, None, PATIENCE) {
+    match pcmk_client::cib_files::settle(directory, None, LOCK_TIMEOUT) {
         Ok(Settled::Nothing) => (Exit::OK, Vec::new()),
-        Ok(Settled::Done(said)) => {
-            let is_bad = said.iter().any(|(level, _)| *level == Level::Error);
-            (if is_bad { Exit::DATAERR } else { Exit::OK }, said)
+        Ok(Settled::Done(lines)) => {
+            let has_errors = lines.iter().any(|(level, _)| *level == Level::Error);
+            (if has_errors { Exit::DATAERR } else { Exit::OK }, lines)
         }
         Ok(Settled::InUse) => failed(
             Exit::TEMPFAIL,
             format!(
                 "The CIB files in {} are in use by a running CIB manager. Stop the cluster on this \
                  node first, or read the CIB with cibadmin --query",
-                folder.display()
+                directory.display()
             ),
         ),
         Err(why) => failed(Exit::IOERR, why),
     }
 }
 
-/// The files are the cluster's user's, and nothing here needs more than he may.
-fn become_cluster_user() -> Result<(), (Exit, String)> {
-    let user = ClusterUser::find().map_err(|why| (Exit::NOUSER, why))?;
+/// The files belong to the cluster user, and settling needs no more privileges than that user has.
+fn become_cluster_user() -> Result<(), SwitchUserError> {
+    let user = ClusterUser::find().map_err(|error| SwitchUserError::NoClusterUser(error.into()))?;
     match Uid::effective() {
-        me if me.as_raw() == user.uid => Ok(()),
-        me if me.is_root() => {
-            let refused = |refusal: host::privileges::Refusal| (Exit::OSERR, refusal.to_string());
-            Role::Based.privileges().apply().map_err(refused)
-        }
-        _ => {
-            let why = format!("{DAEMON} --settle must be run as root or hacluster");
-            Err((Exit::INSUFFICIENT_PRIV, why))
+        uid if uid.as_raw() == user.uid => Ok(()),
+        uid if uid.is_root() => Role::Based.privileges().apply().map_err(SwitchUserError::Failed),
+        _ => Err(SwitchUserError::NotPrivileged),
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+enum SwitchUserError {
+    #[error("{0}")]
+    NoClusterUser(Box<dyn Error>),
+    #[error("{0}")]
+    Failed(host::privileges::Refusal),
+    #[error("{DAEMON} --settle must be run as root or hacluster")]
+    NotPrivileged,
+}
+
+impl SwitchUserError {
+    fn exit_code(&self) -> Exit {
+        match self {
+            Self::NoClusterUser(_) => Exit::NOUSER,
+            Self::Failed(_) => Exit::OSERR,
+            Self::NotPrivileged => Exit::INSUFFICIENT_PRIV,
         }
     }
 }

@@ -1,7 +1,8 @@
-//! The core as it starts: what is installed, who this is, where the files are.
+//! Builds the core's configuration from the command line, the environment and the installed files.
 
+use std::error::Error;
 use std::fs::File;
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -13,28 +14,39 @@ use pcmk_daemon::{Environment, Machine};
 use pcmk_types::FeatureSet;
 use sansio::Now;
 
-use crate::based::arguments::Run;
-use crate::based::schemas;
+use crate::based::arguments::ServeOptions;
+use crate::based::schemas::{self, SchemaDirectoryError};
 
-const SCHEMAS: &str = "/usr/share/pacemaker";
+const SCHEMA_DIRECTORY: &str = "/usr/share/pacemaker";
 
-/// Makes the core and its setup for recordings.
-///
-/// # Errors
-/// With what is missing and what to do.
-pub(crate) fn core(now: Now, run: &Run, environment: &Environment) -> Result<Made<Based>, String> {
-    let schemas = environment.option("schema_directory").unwrap_or(SCHEMAS);
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum StartError {
+    #[error(transparent)]
+    Schemas(#[from] SchemaDirectoryError),
+    #[error("cannot read /dev/urandom: {0}")]
+    Random(io::Error),
+    #[error("{0}")]
+    NoClusterUser(Box<dyn Error>),
+}
+
+/// Creates the core, and the encoding of its configuration for flight recordings.
+pub(crate) fn core(
+    now: Now,
+    args: &ServeOptions,
+    environment: &Environment,
+) -> Result<Made<Based>, StartError> {
+    let schemas = environment.option("schema_directory").unwrap_or(SCHEMA_DIRECTORY);
     let newest_schema = schemas::newest(Path::new(schemas))?;
     let feature_limit = pcmk_daemon::feature_limit()
         .map_or(FeatureSet::HIGHEST, |limit| FeatureSet::parse(&limit).min(FeatureSet::HIGHEST));
     let files = Files {
-        writes: run.disk_writes,
-        keep_status: run.stand_alone,
-        ..Files::written(&run.root, random()?)
+        writes: args.disk_writes,
+        keep_status: args.stand_alone,
+        ..Files::written(&args.root, random().map_err(StartError::Random)?)
     };
-    let user = ClusterUser::find()?;
+    let user = ClusterUser::find().map_err(|error| StartError::NoClusterUser(error.into()))?;
     let config = Config {
-        cluster: (!run.stand_alone).then(cluster),
+        cluster: (!args.stand_alone).then(cluster),
         codec: pcmk_client::ipc::codec(),
         cluster_uid: Some(user.uid),
         seed: pcmk_daemon::seed(now),
@@ -43,20 +55,18 @@ pub(crate) fn core(now: Now, run: &Run, environment: &Environment) -> Result<Mad
         files,
     };
     let setup = config.encode();
-    let mut core = Based::new(now, config, Arc::new(Machine::default()));
-    core.is_private_parameter = host::secret::is_private;
+    let mut core = Based::new(now, config, Arc::new(Machine::default()))
+        .with_private_parameters(host::secret::is_private);
     if let Some(service) = std::env::var("CIB_pam_service").ok().filter(|name| !name.is_empty()) {
         core = core.with_pam_service(service);
     }
     Ok(Made { core, setup })
 }
 
-/// By which journals are told from each other.
-fn random() -> Result<[u8; 16], String> {
+/// Random bytes from which the store derives its journal IDs.
+fn random() -> io::Result<[u8; 16]> {
     let mut random = [0; 16];
-    File::open("/dev/urandom")
-        .and_then(|mut source| source.read_exact(&mut random))
-        .map_err(|why| format!("cannot read /dev/urandom: {why}"))?;
+    File::open("/dev/urandom")?.read_exact(&mut random)?;
     Ok(random)
 }
 

@@ -1,4 +1,4 @@
-//! One life after the other of a store, with the power cut at every moment.
+//! Runs a store several times in succession, and checks a power loss at every moment.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -10,100 +10,113 @@ use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, FilesId, Level};
 use sansio::{Cancel, Core, Job, JobId, Mono, Now, Rng, Wall};
 use testkit::disk::Folder;
 
-use crate::cib_disk::history::{History, NOTHING};
-use crate::cib_disk::reference;
+use crate::cib_disk::error::BenchError;
+use crate::cib_disk::history::{EMPTY_CIB, History};
+use crate::cib_disk::reference::read_as_upstream;
 
-/// What a history is about.
+/// The parameters of a history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Plan {
-    /// How much happens in a life.
+    /// How many random events each run has.
     pub steps: u64,
-    /// How many lives there are.
-    pub lives: u64,
-    /// Whether the disk fails, fills and falls silent at times.
+    /// How many times the store is started.
+    pub runs: u64,
+    /// Whether the disk sometimes fails, fills up or stops responding.
     pub faults: bool,
 }
 
-/// What a history was about, for those who want to know that it was about
-/// something.
+/// What a history covered, so that a test can require that it was not trivial.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Seen {
-    /// Moments at which the power could fail.
+pub struct Coverage {
+    /// The moments at which the power could have failed.
     pub moments: u64,
-    /// Different states of the disk that were started on.
+    /// The distinct disk states on which a store was restarted.
     pub states: u64,
-    /// Of these, states with changes that only the journal had.
+    /// Of these, the states with changes that only the journal had.
     pub replayed: u64,
-    /// Of these, states that were settled too.
+    /// Of these, the states that were also settled.
     pub settled: u64,
-    /// Changes.
+    /// The configuration changes.
     pub changes: u64,
-    /// Times at which the disk was not well.
-    pub unwell: u64,
+    /// The injected disk faults.
+    pub faults: u64,
 }
 
-impl Seen {
-    /// Both together.
+impl Coverage {
+    /// The sum of both.
     #[must_use]
-    pub fn and(self, other: Self) -> Self {
+    pub fn plus(self, other: Self) -> Self {
         Self {
             moments: self.moments + other.moments,
             states: self.states + other.states,
             replayed: self.replayed + other.replayed,
             settled: self.settled + other.settled,
             changes: self.changes + other.changes,
-            unwell: self.unwell + other.unwell,
+            faults: self.faults + other.faults,
         }
     }
 }
 
-type Program = (FilesId, VecDeque<FileStep>, u32, Vec<FileFound>);
+/// A file request that is in flight.
+#[derive(Debug)]
+struct FileRequest {
+    id: FilesId,
+    remaining: VecDeque<FileStep>,
+    /// The index of the next step.
+    step: u32,
+    found: Vec<FileFound>,
+}
 
-/// A store over a folder.
+/// A store on a simulated disk.
 #[derive(Debug)]
 pub struct Bench {
     rng: Rng,
-    /// The disk.
-    pub folder: Folder,
+    pub disk: Folder,
     store: Store,
     now: Mono,
-    lanes: [VecDeque<Program>; 2],
+    lanes: [VecDeque<FileRequest>; 2],
     job: Option<(JobId, BaseJob)>,
     started: Option<Started>,
     history: Option<History>,
-    /// The file of the configuration after each change.
+    /// The content of `cib.xml` after each change, by the change's number.
     files: BTreeMap<u64, Vec<u8>>,
     durable: u64,
     durability: Durability,
     stopped: bool,
-    /// What the administrator read.
-    pub said: Vec<(Level, String)>,
-    /// Whether the power can fail.
-    pub looks: bool,
+    /// The store's log.
+    pub log: Vec<(Level, String)>,
+    /// Whether power losses are checked.
+    pub checks_power_loss: bool,
+    /// The hashes of the states that have been checked already.
     checked: BTreeSet<u64>,
-    /// What it was about.
-    pub seen: Seen,
+    pub coverage: Coverage,
 }
 
-/// A store's settings, for a life.
+/// The store's configuration for one run.
 fn config(random: u64) -> Config {
     let mut bytes = [7; 16];
     bytes[..8].copy_from_slice(&random.to_le_bytes());
-    let folder = "/cib".into();
-    Config { folder, writes: true, keep_status: false, nothing: NOTHING.into(), random: bytes }
+    let directory = "/cib".into();
+    Config {
+        folder: directory,
+        writes: true,
+        keep_status: false,
+        nothing: EMPTY_CIB.into(),
+        random: bytes,
+    }
 }
 
 impl Bench {
-    /// A store that has started on these files.
+    /// Starts a store on these files.
     ///
     /// # Errors
-    /// When it does not.
-    pub fn start(folder: Folder, seed: u64) -> Result<Self, String> {
+    /// The store refuses to start.
+    pub fn start(disk: Folder, seed: u64) -> Result<Self, BenchError> {
         let mut rng = Rng::new(seed);
         let store = Store::new(config(rng.next_u64()));
         let mut bench = Self {
             rng,
-            folder,
+            disk,
             store,
             now: Mono(1_000_000_000),
             lanes: [VecDeque::new(), VecDeque::new()],
@@ -114,10 +127,10 @@ impl Bench {
             durable: 0,
             durability: Durability::Durable,
             stopped: false,
-            said: Vec::new(),
-            looks: true,
+            log: Vec::new(),
+            checks_power_loss: true,
             checked: BTreeSet::new(),
-            seen: Seen::default(),
+            coverage: Coverage::default(),
         };
         bench.drain();
         for _ in 0..1000 {
@@ -127,7 +140,7 @@ impl Bench {
             bench.step_lane(1)?;
         }
         let started = bench.started.as_ref();
-        let started = started.ok_or_else(|| format!("it does not start: {:?}", bench.said))?;
+        let started = started.ok_or_else(|| BenchError::NotStarted { log: bench.log.clone() })?;
         let history = History::new(&started.cib);
         bench.durable = bench.store.last_change();
         bench.files.insert(bench.durable, history.file().text);
@@ -135,12 +148,12 @@ impl Bench {
         Ok(bench)
     }
 
-    /// The CIB that it has started with.
+    /// The CIB that the store loaded.
     pub fn started(&self) -> &Started {
         self.started.as_ref().expect("it has started")
     }
 
-    /// Feeds an input and takes what comes.
+    /// Passes an input to the store, and collects its outputs.
     pub fn feed(&mut self, input: Input) {
         let now = Now { mono: self.now, wall: Wall(0), utc_offset_s: 0 };
         self.store.handle(now, input);
@@ -152,7 +165,9 @@ impl Bench {
             match output {
                 Output::Files { id, lane, steps } => {
                     let lane = usize::from(lane.0);
-                    self.lanes[lane].push_back((id, steps.into(), 0, Vec::new()));
+                    let request =
+                        FileRequest { id, remaining: steps.into(), step: 0, found: Vec::new() };
+                    self.lanes[lane].push_back(request);
                 }
                 Output::MakeBase { id, job } => {
                     assert!(self.job.is_none(), "two jobs of a kind");
@@ -164,15 +179,15 @@ impl Bench {
                     self.durable = number;
                 }
                 Output::State(state) => self.durability = state,
-                Output::Log { level, text } => self.said.push((level, text)),
-                Output::Refused(why) => self.said.push((Level::Error, why)),
+                Output::Log { level, text } => self.log.push((level, text)),
+                Output::Refused(why) => self.log.push((Level::Error, why)),
                 Output::Stopped => self.stopped = true,
                 Output::NotDurable(_) | Output::Checked { .. } => {}
             }
         }
     }
 
-    /// Lets time pass, and wakes the store where it wants that.
+    /// Advances the clock, and fires the store's timers.
     pub fn pass(&mut self, time: Duration) {
         let end = self.now + time;
         while let Some(at) = self.store.poll_timeout().filter(|at| *at <= end) {
@@ -184,63 +199,75 @@ impl Bench {
         self.now = end;
     }
 
-    /// One step of the oldest program of a lane; the power may fail in it.
-    fn step_lane(&mut self, lane: usize) -> Result<(), String> {
-        let Some((_, steps, ..)) = self.lanes[lane].front() else { return Ok(()) };
-        let Some(step) = steps.front().cloned() else { return self.answer(lane, None) };
+    /// Executes the next step on a lane, and checks a power loss at each moment within it.
+    fn step_lane(&mut self, lane: usize) -> Result<(), BenchError> {
+        let Some(request) = self.lanes[lane].front() else { return Ok(()) };
+        let Some(step) = request.remaining.front().cloned() else {
+            return self.complete_request(lane, None);
+        };
         let mut moments = Vec::new();
-        let done = self.folder.perform(&step, &mut |now| moments.push(now.clone()));
+        let done = self.disk.perform(&step, &mut |now| moments.push(now.clone()));
         for moment in moments {
-            self.lose_power(&moment)?;
+            self.check_power_loss(&moment)?;
         }
-        let Some((_, steps, at, found)) = self.lanes[lane].front_mut() else { return Ok(()) };
+        let Some(request) = self.lanes[lane].front_mut() else { return Ok(()) };
         match done {
-            Ok(what) => {
-                found.extend(what);
-                steps.pop_front();
-                *at += 1;
-                if steps.is_empty() { self.answer(lane, None) } else { Ok(()) }
+            Ok(found) => {
+                request.found.extend(found);
+                request.remaining.pop_front();
+                request.step += 1;
+                if request.remaining.is_empty() {
+                    self.complete_request(lane, None)
+                } else {
+                    Ok(())
+                }
             }
-            Err(error) => self.answer(lane, Some(error)),
+            Err(error) => self.complete_request(lane, Some(error)),
         }
     }
 
-    fn answer(&mut self, lane: usize, error: Option<FileError>) -> Result<(), String> {
-        let Some((id, _, step, found)) = self.lanes[lane].pop_front() else { return Ok(()) };
+    fn complete_request(
+        &mut self,
+        lane: usize,
+        error: Option<FileError>,
+    ) -> Result<(), BenchError> {
+        let Some(FileRequest { id, step, found, .. }) = self.lanes[lane].pop_front() else {
+            return Ok(());
+        };
         let outcome = error.map_or(Ok(found), |error| Err(FilesFailed { step, error }));
         self.feed(Input::Files { id, outcome });
-        self.lose_power(&self.folder.clone())
+        self.check_power_loss(&self.disk.clone())
     }
 
-    fn end_job(&mut self) {
+    fn complete_job(&mut self) {
         if let Some((id, job)) = self.job.take() {
             let base = job.run(&Cancel::new(&|| false));
             self.feed(Input::BaseMade { id, base });
         }
     }
 
-    /// Whether nothing waits for the disk.
+    /// Whether all changes are durable.
     pub fn is_durable(&self) -> bool {
         self.durable == self.store.last_change()
     }
 
-    /// A change of the configuration.
+    /// Makes a random configuration change.
     pub fn change(&mut self) {
         let Some(history) = &mut self.history else { return };
         let change = history.change(&mut self.rng);
         let file = history.file().text;
-        self.seen.changes += 1;
+        self.coverage.changes += 1;
         self.feed(Input::Changed(Box::new(change)));
         self.files.insert(self.store.last_change(), file);
     }
 
-    /// Everything that is outstanding, as fast as it goes.
+    /// Completes all outstanding work without advancing the clock.
     ///
     /// # Errors
-    /// What a check has found.
-    pub fn settle(&mut self) -> Result<(), String> {
+    /// A check has failed.
+    pub fn run_until_idle(&mut self) -> Result<(), BenchError> {
         for _ in 0..100_000 {
-            self.end_job();
+            self.complete_job();
             match (self.lanes[0].is_empty(), self.lanes[1].is_empty()) {
                 (false, _) => self.step_lane(0)?,
                 (true, false) => self.step_lane(1)?,
@@ -248,38 +275,38 @@ impl Bench {
                 (true, true) => {}
             }
         }
-        Err("it does not come to rest".into())
+        Err(BenchError::NeverIdle)
     }
 
-    /// The end in good order.
+    /// Shuts the store down cleanly.
     ///
     /// # Errors
-    /// What a check has found.
-    pub fn stop(&mut self) -> Result<(), String> {
+    /// A check has failed.
+    pub fn stop(&mut self) -> Result<(), BenchError> {
         self.feed(Input::Stop);
-        self.settle()?;
-        if self.stopped { Ok(()) } else { Err("it does not end".into()) }
+        self.run_until_idle()?;
+        if self.stopped { Ok(()) } else { Err(BenchError::NotStopped) }
     }
 
-    /// A life from the seed; what it leaves.
+    /// Runs the plan's random events, and then lets the disk recover and the store catch up.
     ///
     /// # Errors
-    /// What a check has found.
-    pub fn live(&mut self, plan: Plan) -> Result<(), String> {
+    /// A check has failed.
+    pub fn run_events(&mut self, plan: Plan) -> Result<(), BenchError> {
         self.feed(Input::Judged { valid: true });
         for _ in 0..plan.steps {
-            self.something(plan)?;
+            self.random_event(plan)?;
         }
-        self.folder.faults = testkit::disk::FolderFaults::default();
+        self.disk.faults = testkit::disk::FolderFaults::default();
         for _ in 0..8 {
-            self.settle()?;
+            self.run_until_idle()?;
             self.pass(Duration::from_secs(1));
         }
-        self.settle()?;
-        self.is_at_rest()
+        self.run_until_idle()?;
+        self.check_at_rest()
     }
 
-    fn something(&mut self, plan: Plan) -> Result<(), String> {
+    fn random_event(&mut self, plan: Plan) -> Result<(), BenchError> {
         match self.rng.below(16) {
             0..=2 => self.change(),
             3 => {
@@ -289,69 +316,68 @@ impl Bench {
             }
             4..=8 => self.step_lane(0)?,
             9..=12 => self.step_lane(1)?,
-            13 => self.end_job(),
+            13 => self.complete_job(),
             14 => {
                 let time = self.rng.range(1, 900);
                 self.pass(Duration::from_millis(time));
             }
-            _ if plan.faults => self.fault(),
-            _ => self.settle()?,
+            _ if plan.faults => self.inject_fault(),
+            _ => self.run_until_idle()?,
         }
         Ok(())
     }
 
-    fn fault(&mut self) {
-        self.seen.unwell += 1;
+    fn inject_fault(&mut self) {
+        self.coverage.faults += 1;
         match self.rng.below(4) {
-            0 => self.folder.faults.full = true,
-            1 => self.folder.faults.fail_sync = true,
-            2 => self.folder.faults.fail_name = true,
+            0 => self.disk.faults.full = true,
+            1 => self.disk.faults.fail_sync = true,
+            2 => self.disk.faults.fail_name = true,
             _ => {
-                self.folder.faults = testkit::disk::FolderFaults::default();
-                // What is outstanding stays so for long.
+                self.disk.faults = testkit::disk::FolderFaults::default();
+                // The outstanding operations now exceed the store's timeout.
                 self.pass(Duration::from_secs(6));
             }
         }
     }
 
-    /// Everything is in `cib.xml`, and nothing else is left.
-    fn is_at_rest(&self) -> Result<(), String> {
+    /// Checks that `cib.xml` has every change, and that no other file is left over.
+    fn check_at_rest(&self) -> Result<(), BenchError> {
         let last = self.store.last_change();
         if self.durable != last || self.durability != Durability::Durable {
-            return Err(format!(
-                "durable up to {} of {last}, {:?}: {:#?}",
-                self.durable, self.durability, self.said
-            ));
+            let (durability, log) = (self.durability.clone(), self.log.clone());
+            return Err(BenchError::NotDurable { durable: self.durable, last, durability, log });
         }
-        let strange = |name: &&str| {
+        let is_leftover = |name: &&str| {
             let archive = name.strip_prefix("cib-").and_then(|rest| rest.split_once(".raw"));
             let is_archive = archive.is_some_and(|(n, sig)| {
                 n.parse::<u32>().is_ok_and(|n| n < 100) && (sig.is_empty() || sig == ".sig")
             });
             !is_archive && !["cib.xml", "cib.xml.sig", "cib.last"].contains(name)
         };
-        let left: Vec<&str> = self.folder.files().map(|(name, _)| name).filter(strange).collect();
+        let left: Vec<&str> = self.disk.files().map(|(name, _)| name).filter(is_leftover).collect();
         if !left.is_empty() {
-            return Err(format!("left over: {left:?}"));
+            return Err(BenchError::Leftovers(left.into_iter().map(str::to_owned).collect()));
         }
-        if self.folder.content("cib.xml") != self.files.get(&last).map(Vec::as_slice) {
-            return Err("cib.xml is not the configuration".into());
+        if self.disk.content("cib.xml") != self.files.get(&last).map(Vec::as_slice) {
+            return Err(BenchError::OutdatedFile);
         }
-        self.are_whole(&self.folder)
+        self.check_upstream_accepts(&self.disk)
     }
 
-    fn are_whole(&self, folder: &Folder) -> Result<(), String> {
-        reference::taken_up(folder)?;
-        for (name, _) in folder.files().filter(|(name, _)| name.ends_with(".raw")) {
-            reference::accepts(folder, name)?;
+    /// Checks that Pacemaker would accept `cib.xml` and every archive.
+    fn check_upstream_accepts(&self, disk: &Folder) -> Result<(), BenchError> {
+        read_as_upstream(disk, "cib.xml")?;
+        for (name, _) in disk.files().filter(|(name, _)| name.ends_with(".raw")) {
+            read_as_upstream(disk, name)?;
         }
         Ok(())
     }
 
-    /// Looks at everything that a power loss now can leave.
-    fn lose_power(&mut self, moment: &Folder) -> Result<(), String> {
-        self.seen.moments += 1;
-        if self.history.is_none() || !self.looks {
+    /// Checks every state that a power loss at this moment can leave.
+    fn check_power_loss(&mut self, moment: &Folder) -> Result<(), BenchError> {
+        self.coverage.moments += 1;
+        if self.history.is_none() || !self.checks_power_loss {
             return Ok(());
         }
         for left in moment.after_power_loss() {
@@ -359,106 +385,102 @@ impl Bench {
             left.files().for_each(|file| file.hash(&mut hash));
             (self.durable, self.store.last_change()).hash(&mut hash);
             if self.checked.insert(hash.finish()) {
-                self.look_at(left)?;
+                self.check_restart(&left).map_err(|error| BenchError::AfterPowerLoss {
+                    error: Box::new(error),
+                    durable: self.durable,
+                    last: self.store.last_change(),
+                    files: left.files().map(|(name, bytes)| (name.into(), bytes.len())).collect(),
+                })?;
             }
         }
         Ok(())
     }
 
-    fn look_at(&mut self, left: Folder) -> Result<(), String> {
-        self.seen.states += 1;
-        let before = left.clone();
-        let told = |bench: &Bench, why: String| {
-            let files: Vec<_> = before.files().map(|(name, bytes)| (name, bytes.len())).collect();
-            let (durable, last) = (bench.durable, bench.store.last_change());
-            format!("{why}; durable {durable}, last {last}, files {files:?}")
-        };
+    /// Restarts a store on the state that a power loss has left, and sometimes settles it too.
+    fn check_restart(&mut self, left: &Folder) -> Result<(), BenchError> {
+        self.coverage.states += 1;
         if self.has_file() {
-            self.are_whole(&left).map_err(|why| told(self, why))?;
+            self.check_upstream_accepts(left)?;
         }
-        let mut next = Bench::restart(left, self.rng.next_u64()).map_err(|why| told(self, why))?;
-        self.seen.replayed += u64::from(next.started().replayed > 0);
+        let mut next = Bench::restart(left.clone(), self.rng.next_u64())?;
+        self.coverage.replayed += u64::from(next.started().replayed > 0);
         let found = text::base_text(&next.started().cib).text;
-        let allowed = self.files.range(self.durable..);
-        let known = allowed.clone().any(|(_, file)| *file == found);
-        if !known {
-            let which = self.files.iter().find(|(_, file)| **file == found).map(|(n, _)| *n);
-            return Err(told(
-                self,
-                format!("it continues with change {which:?}: {:#?}", next.said),
-            ));
+        if !self.files.range(self.durable..).any(|(_, file)| *file == found) {
+            let change = self.files.iter().find(|(_, file)| **file == found).map(|(n, _)| *n);
+            return Err(BenchError::LostChange { change, log: next.log });
         }
-        if let Some((_, text)) = next.said.iter().find(|(level, _)| *level == Level::Error) {
-            return Err(told(self, format!("a false alarm: {text}")));
+        if let Some((_, text)) = next.log.iter().find(|(level, _)| *level == Level::Error) {
+            return Err(BenchError::FalseAlarm(text.clone()));
         }
         if self.rng.chance(250) {
-            self.seen.settled += 1;
+            self.coverage.settled += 1;
             next.feed(Input::Judged { valid: true });
-            next.stop().map_err(|why| told(self, format!("settled: {why}")))?;
-            next.is_at_rest().map_err(|why| told(self, format!("settled: {why}")))?;
-            if next.folder.content("cib.xml") != Some(&found) {
-                return Err(told(self, "it settled something else than it started with".into()));
+            let settled = next.stop().and_then(|()| next.check_at_rest());
+            settled.map_err(|error| BenchError::WhileSettling(Box::new(error)))?;
+            if next.disk.content("cib.xml") != Some(&found) {
+                return Err(BenchError::SettledDifferently);
             }
         }
         Ok(())
     }
 
-    /// Whether there has been a `cib.xml` since before this life.
+    /// Whether `cib.xml` existed before this run.
     fn has_file(&self) -> bool {
         self.started().from == cib_store::From::File
     }
 
-    /// A start of which nothing more is checked.
-    fn restart(left: Folder, seed: u64) -> Result<Self, String> {
+    /// Starts a store whose own power losses are not checked.
+    fn restart(left: Folder, seed: u64) -> Result<Self, BenchError> {
         let mut bench = Self::start(left, seed)?;
-        bench.looks = false;
+        bench.checks_power_loss = false;
         Ok(bench)
     }
 
-    /// What the disk holds after a power loss now, one of all.
+    /// A random one of the states that a power loss now can leave.
     pub fn some_power_loss(&mut self) -> Folder {
-        let mut all = self.folder.after_power_loss();
+        let mut all = self.disk.after_power_loss();
         let one = self.rng.below(all.len() as u64);
         all.swap_remove(usize::try_from(one).unwrap_or(0))
     }
 
-    /// Several lives from a seed.
+    /// Runs the history of a seed. `first` is the initial `cib.xml`, if there is one.
     ///
     /// # Errors
-    /// The first thing that is not as it must be.
-    pub fn run(seed: u64, plan: Plan, first: Option<&str>) -> Result<Seen, String> {
+    /// The first check that fails.
+    pub fn run(seed: u64, plan: Plan, first: Option<&str>) -> Result<Coverage, BenchError> {
         let mut rng = Rng::new(seed);
-        let mut folder = Folder::new();
+        let mut disk = Folder::new();
         if let Some(first) = first {
-            let cib = Document::parse(first.as_bytes()).map_err(|error| error.to_string())?;
+            let cib = Document::parse(first.as_bytes())?;
             let file = text::base_text(&cib);
-            folder.put("cib.xml", &file.text);
-            folder.put("cib.xml.sig", file.digest.as_bytes());
-            folder.put("cib.last", b"0");
+            disk.put("cib.xml", &file.text);
+            disk.put("cib.xml.sig", file.digest.as_bytes());
+            disk.put("cib.last", b"0");
         }
-        let mut seen = Seen::default();
-        for life in 0..plan.lives {
-            let tell = |why: String| format!("seed {seed}, life {life}: {why}");
-            let mut bench = Bench::start(folder, rng.next_u64()).map_err(tell)?;
-            let lived = bench.live(plan).map_err(tell);
-            seen = seen.and(bench.seen);
-            lived?;
+        let mut coverage = Coverage::default();
+        for run in 0..plan.runs {
+            let in_run = |error| BenchError::InRun { seed, run, error: Box::new(error) };
+            let mut bench = Bench::start(disk, rng.next_u64()).map_err(in_run)?;
+            let result = bench.run_events(plan).map_err(in_run);
+            coverage = coverage.plus(bench.coverage);
+            result?;
             bench.change();
             bench.change();
             let steps = rng.below(12);
             for _ in 0..steps {
-                bench.something(plan).map_err(tell)?;
+                bench.random_event(plan).map_err(in_run)?;
             }
-            seen = seen.and(Seen { moments: bench.seen.moments, ..Seen::default() });
-            folder = if rng.chance(300) {
-                bench.folder.faults = testkit::disk::FolderFaults::default();
+            coverage =
+                coverage.plus(Coverage { moments: bench.coverage.moments, ..Coverage::default() });
+            disk = if rng.chance(300) {
+                bench.disk.faults = testkit::disk::FolderFaults::default();
                 bench.pass(Duration::from_secs(3));
-                bench.stop().map_err(tell)?;
-                bench.folder
+                bench.stop().map_err(in_run)?;
+                bench.disk
             } else {
                 bench.some_power_loss()
             };
         }
-        Ok(seen)
+        Ok(coverage)
     }
 }

@@ -1,16 +1,16 @@
-//! Changes from a seed: what administrators, peers and the cluster itself do to
-//! a CIB, with the patchset of each.
+//! Generates the changes that administrators, peers and the cluster make to a CIB, each with its
+//! patchset.
 
 use cib_store::{BaseText, Change, text};
 use ha_xml::patchset::{self, Version};
 use ha_xml::{Document, NodeId};
 use sansio::Rng;
 
-/// What a new CIB looks like.
-pub const NOTHING: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="0" num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>"#;
+/// A new CIB with an empty configuration.
+pub const EMPTY_CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="0" num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>"#;
 
-/// A CIB that configures something.
-pub const SOMETHING: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="4" num_updates="0" admin_epoch="1" cib-last-written="Sat Nov 28 18:44:46 2026">
+/// A CIB with a small configuration.
+pub const CONFIGURED_CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="4" num_updates="0" admin_epoch="1" cib-last-written="Sat Nov 28 18:44:46 2026">
   <configuration>
     <crm_config>
       <cluster_property_set id="o"><nvpair id="o-a" name="a" value="it's"/></cluster_property_set>
@@ -26,30 +26,29 @@ pub const SOMETHING: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pace
 </cib>
 "#;
 
-/// A CIB that changes.
+/// A CIB that is changed at random.
 #[derive(Clone, Debug)]
 pub struct History {
-    /// As it is.
     pub cib: Document,
-    made: u64,
+    /// How many changes have been made. It makes values and IDs unique.
+    change_count: u64,
 }
 
 impl History {
-    /// From this CIB on.
     pub fn new(cib: &Document) -> Self {
         let mut cib = cib.snapshot();
         cib.commit();
-        Self { cib, made: 0 }
+        Self { cib, change_count: 0 }
     }
 
-    /// What the file of this moment would hold.
+    /// The content that `cib.xml` would have for the current CIB.
     pub fn file(&self) -> BaseText {
         text::base_text(&self.cib)
     }
 
-    /// A change of the status alone, which no file is told of.
+    /// Changes only the status, which the store is not notified of.
     pub fn change_status(&mut self, rng: &mut Rng) {
-        self.made += 1;
+        self.change_count += 1;
         self.cib.begin();
         self.touch_status(rng);
         let Version([_, _, updates]) = Version::of(self.cib.root());
@@ -65,13 +64,13 @@ impl History {
         let found =
             self.cib.node(status).child_with_id("node_state", &name).map(ha_xml::NodeRef::id);
         let node = found.unwrap_or_else(|| self.add(status, "node_state", &name));
-        let value = self.made.to_string();
+        let value = self.change_count.to_string();
         self.cib.set_attr(node, "crmd", &value).expect("a name");
     }
 
-    /// A change of the configuration.
+    /// Changes the configuration.
     pub fn change(&mut self, rng: &mut Rng) -> Change {
-        self.made += 1;
+        self.change_count += 1;
         let before = self.cib.snapshot();
         self.cib.begin();
         self.edit(rng);
@@ -88,7 +87,7 @@ impl History {
         self.set_root("num_updates", "0");
         let changes = self.cib.commit().expect("it was begun");
         let patch = patchset::from_changes(&changes, &self.cib);
-        // A CIB that a peer sends as a whole may come without one, and may be older.
+        // A full sync from a peer may have no patchset, and may have a lower version.
         let is_whole = rng.chance(100);
         if is_whole && rng.chance(300) {
             self.set_root("epoch", "0");
@@ -112,35 +111,35 @@ impl History {
         let resources = resources.expect("every CIB here has resources");
         let all: Vec<NodeId> = resources.elements().map(ha_xml::NodeRef::id).collect();
         let resources = resources.id();
-        let some = (!all.is_empty())
+        let chosen = (!all.is_empty())
             .then(|| all[usize::try_from(rng.below(all.len() as u64)).unwrap_or(0)]);
-        match (rng.below(7), some) {
+        match (rng.below(7), chosen) {
             (0 | 1, Some(primitive)) => {
-                let value = format!("{} 'x' \t", self.made);
+                let value = format!("{} 'x' \t", self.change_count);
                 self.cib.set_attr(primitive, "description", &value).expect("a name");
             }
             (2, Some(primitive)) => self.cib.remove(primitive).expect("no root"),
             (3, Some(primitive)) => drop(self.cib.reorder(primitive, None).expect("no root")),
-            (4, Some(primitive)) => self.twins(primitive),
+            (4, Some(primitive)) => self.edit_twins(primitive),
             (5, _) => self.empty_or_fill(rng, resources),
             _ => {
-                let id = format!("r{}", self.made);
+                let id = format!("r{}", self.change_count);
                 let primitive = self.add(resources, "primitive", &id);
                 self.cib.set_attr(primitive, "class", "ocf").expect("a name");
             }
         }
     }
 
-    /// Elements that nothing tells apart: a patchset cannot say which it means.
-    fn twins(&mut self, primitive: NodeId) {
+    /// Adds or changes siblings without IDs, which a patchset's path cannot tell apart.
+    fn edit_twins(&mut self, primitive: NodeId) {
         let set = self.cib.node(primitive).child("meta_attributes").map(ha_xml::NodeRef::id);
         let set = set.unwrap_or_else(|| {
-            let id = format!("m{}", self.made);
+            let id = format!("m{}", self.change_count);
             self.add(primitive, "meta_attributes", &id)
         });
         let twins: Vec<NodeId> = self.cib.node(set).elements().map(ha_xml::NodeRef::id).collect();
         if let Some(last) = twins.last().filter(|_| twins.len() > 1) {
-            let value = self.made.to_string();
+            let value = self.change_count.to_string();
             self.cib.set_attr(*last, "name", &value).expect("a name");
             return;
         }
@@ -148,10 +147,10 @@ impl History {
         self.cib.set_attr(pair, "id-ref", "o-a").expect("a name");
     }
 
-    /// All resources and properties go at times, and then the CIB is empty.
+    /// Usually adds a group, but sometimes empties the whole configuration.
     fn empty_or_fill(&mut self, rng: &mut Rng, resources: NodeId) {
         if !rng.chance(300) {
-            let id = format!("g{}", self.made);
+            let id = format!("g{}", self.change_count);
             self.add(resources, "group", &id);
             return;
         }

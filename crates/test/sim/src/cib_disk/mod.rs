@@ -1,17 +1,18 @@
-//! The CIB's files under loss of power.
+//! Tests the CIB's files under power loss.
 //!
-//! [`Bench`] drives a `cib_store::Store` over a `testkit::disk::Folder` through a history
-//! from a seed, and looks at *every* moment at which the power can fail at
-//! everything that can be left on the disk. Whatever is left, the next start
-//! must find the configuration as it was after some change that is not older
-//! than the last one that was acknowledged, without an error; the reference must
-//! be able to read the files; and settling them must leave nothing but
-//! `cib.xml`, its digest and the archives.
+//! [`Bench`] runs a `cib_store::Store` on a simulated disk through a history that a seed generates.
+//! At *every* moment at which the power could fail, it checks every state that could remain on the
+//! disk:
+//! - The next start loads the last acknowledged change or a later one, and logs no error.
+//! - Pacemaker can read the files.
+//! - Settling leaves only `cib.xml`, its digest and the archives.
 
 mod bench;
+mod error;
 mod history;
 mod reference;
 
-pub use bench::{Bench, Plan, Seen};
-pub use history::{History, NOTHING, SOMETHING};
-pub use reference::{accepts, taken_up};
+pub use bench::{Bench, Coverage, Plan};
+pub use error::BenchError;
+pub use history::{CONFIGURED_CIB, EMPTY_CIB, History};
+pub use reference::{UpstreamError, read_as_upstream};

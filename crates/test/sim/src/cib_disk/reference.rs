@@ -1,31 +1,34 @@
-//! What the reference makes of the files, written down from observation of
-//! Debian's pacemaker-based 2.1.5; apart from the store, which it judges.
+//! How Pacemaker reads the files, from observation of Debian's pacemaker-based 2.1.5. This shares
+//! no code with the store that it checks.
 
-use ha_xml::{Document, Escaping, digest};
+use ha_xml::{Document, Escaping, ParseError, digest};
 use testkit::disk::Folder;
 
-/// Whether the reference would run on a file: it is XML, and has the digest that
-/// stands beside it, if one stands there. The digest is that of its own way of
-/// writing values, here 2.1.5's.
+/// Why Pacemaker would not use a file.
+#[derive(Debug, thiserror::Error)]
+pub enum UpstreamError {
+    #[error("{name} is missing")]
+    Missing { name: String },
+    #[error("{name}: {error}")]
+    Malformed { name: String, error: ParseError },
+    #[error("{name} has digest {calculated}, not {expected}")]
+    WrongDigest { name: String, calculated: String, expected: String },
+}
+
+/// Reads a CIB file as Pacemaker 2.1.5 does. It must be well-formed XML and, if it has a digest
+/// file, match that digest under 2.1.5's escaping.
 ///
 /// # Errors
-/// What it would say.
-pub fn accepts(folder: &Folder, name: &str) -> Result<Document, String> {
-    let content = folder.content(name).ok_or_else(|| format!("{name} is missing"))?;
-    let cib = Document::parse(content).map_err(|error| format!("{name}: {error}"))?;
-    let Some(expected) = folder.content(&format!("{name}.sig")) else { return Ok(cib) };
+/// Pacemaker would not use the file.
+pub fn read_as_upstream(disk: &Folder, name: &str) -> Result<Document, UpstreamError> {
+    let content = disk.content(name).ok_or_else(|| UpstreamError::Missing { name: name.into() })?;
+    let cib = Document::parse(content)
+        .map_err(|error| UpstreamError::Malformed { name: name.into(), error })?;
+    let Some(expected) = disk.content(&format!("{name}.sig")) else { return Ok(cib) };
     let calculated = digest::v1(cib.root(), Escaping::Legacy);
     if expected.eq_ignore_ascii_case(calculated.as_bytes()) {
         return Ok(cib);
     }
-    Err(format!("{name} has digest {calculated}, not {}", String::from_utf8_lossy(expected)))
-}
-
-/// The file that it would run on: `cib.xml`, or of the others the one whose
-/// inode changed last.
-///
-/// # Errors
-/// When it would begin with nothing.
-pub fn taken_up(folder: &Folder) -> Result<Document, String> {
-    accepts(folder, "cib.xml")
+    let expected = String::from_utf8_lossy(expected).into_owned();
+    Err(UpstreamError::WrongDigest { name: name.into(), calculated, expected })
 }

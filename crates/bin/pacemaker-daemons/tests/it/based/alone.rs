@@ -1,9 +1,9 @@
-//! Debian's tools on a daemon that is alone.
+//! Runs Debian's tools against a stand-alone daemon.
 
 use std::process::Command;
 
-/// What is run: the daemon on a folder of its own, then tools, each with its
-/// exit status; then the end, and a second life on the same files.
+/// The script starts the daemon in its own directory, and runs tools, printing each exit status. It
+/// then stops the daemon, and restarts it on the same files.
 const SCRIPT: &str = r#"
 set -u
 mount -t tmpfs none /dev/shm && chmod 1777 /dev/shm

@@ -1,9 +1,9 @@
-//! Debian's tools on a daemon whose disk is full, and `pcs cluster destroy` on
-//! what a killed daemon has left; in namespaces of their own. Needs root.
+//! Runs Debian's tools against a daemon with a full disk, and `pcs cluster destroy` on the files of
+//! a killed daemon. Each test has its own namespaces. Needs root.
 
 use std::process::Command;
 
-/// What both scripts begin with.
+/// The common start of the scripts.
 const HEAD: &str = r#"
 set -u
 mount -t tmpfs none /dev/shm && chmod 1777 /dev/shm

@@ -1,5 +1,5 @@
-//! What was acknowledged, after a kill and after a clean stop: on our daemon, on
-//! Debian's, and on ours again. Needs root.
+//! Acknowledged changes survive a kill and a clean stop, and a switch to Debian's daemon and back.
+//! Needs root.
 
 use std::path::Path;
 use std::process::Command;
@@ -16,13 +16,13 @@ use pcmk_types::codes::LegacyCode;
 const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-based");
 const WRITERS: usize = 4;
 
-fn ours(files: &Path) -> Based {
+fn start_systole(files: &Path) -> Based {
     let mut setup = Setup::reference(Mode::StandAlone, files);
     setup.program = OURS.into();
     Based::start(&setup).unwrap_or_else(|why| panic!("{why}"))
 }
 
-fn reference(files: &Path) -> Based {
+fn start_upstream(files: &Path) -> Based {
     let based = Based::start(&Setup::reference(Mode::StandAlone, files));
     based.unwrap_or_else(|why| panic!("{why}; cargo xtask setup"))
 }
@@ -31,7 +31,7 @@ fn id(writer: usize) -> String {
     format!("w-{writer}")
 }
 
-/// Gives the value of a writer; whether that was acknowledged.
+/// Sets a writer's value. Returns whether the change was acknowledged.
 fn set(client: &mut Client, writer: usize, value: u64) -> bool {
     let id = id(writer);
     let text = format!(
@@ -46,12 +46,12 @@ fn set(client: &mut Client, writer: usize, value: u64) -> bool {
     client.call(modify).is_ok_and(|reply| reply.code == LegacyCode(0))
 }
 
-/// The values of all writers, as the daemon has them.
+/// The values of all writers in the daemon's CIB.
 fn values(based: &Based) -> Vec<u64> {
     let cib = based.within(|| {
         let mut client = Client::connect(Channel::Query, "test").expect("it serves");
         let mut query = Call::new("cib_query");
-        // Debian's answers nothing else without a cluster.
+        // Without a cluster, Debian's daemon replies only to local queries.
         query.options = CallOptions::SYNC_CALL.with(CallOptions::SCOPE_LOCAL);
         client.call(query).expect("answered").into_output().expect("a CIB")
     });
@@ -67,8 +67,8 @@ fn values_in(cib: &Document) -> Vec<u64> {
     (0..WRITERS).map(value).collect()
 }
 
-/// Lets writers write until so many changes are acknowledged, then sends the
-/// signal, while they go on. What each of them was acknowledged last.
+/// Runs the writers until `changes` changes are acknowledged, and then signals the daemon while
+/// they continue. Returns each writer's last acknowledged value.
 fn writers_until(based: &Based, changes: u64, signal: Signal) -> Vec<u64> {
     let before = values(based);
     let (told, connected) = (AtomicU64::new(0), AtomicUsize::new(0));
@@ -104,8 +104,7 @@ fn writers_until(based: &Based, changes: u64, signal: Signal) -> Vec<u64> {
     })
 }
 
-/// No value is older than the acknowledged one; at most the change that was under
-/// way may be there as well.
+/// Asserts that each value is the acknowledged one, or the one that was in flight.
 fn assert_kept(found: &[u64], acknowledged: &[u64]) {
     let kept = found.iter().zip(acknowledged).all(|(found, told)| found - told <= 1);
     assert!(kept, "found {found:?}, acknowledged {acknowledged:?}");
@@ -115,7 +114,7 @@ fn has_journal(files: &Path) -> bool {
     files.join("cib.journal").exists()
 }
 
-/// `--settle` on a folder: exit status and what it says.
+/// Runs `--settle` on a directory, and returns its exit status and output.
 fn settle(files: &Path) -> (Option<i32>, String) {
     let mut command = Command::new(OURS);
     command.arg(format!("--settle={}", files.display()));
@@ -131,14 +130,14 @@ fn a_kill_under_writers_loses_nothing_acknowledged() {
     let mut acknowledged = vec![0; WRITERS];
     let mut journals = 0;
     for life in 1..6 {
-        let based = ours(folder.path());
+        let based = start_systole(folder.path());
         assert_kept(&values(&based), &acknowledged);
         acknowledged = writers_until(&based, 40 * life, Signal::SIGKILL);
         drop(based);
         journals += usize::from(has_journal(folder.path()));
     }
     assert!(journals > 0, "no kill has come before cib.xml was up to date");
-    let based = ours(folder.path());
+    let based = start_systole(folder.path());
     assert_kept(&values(&based), &acknowledged);
     assert!(based.stop().expect("it ends").success());
     assert!(!has_journal(folder.path()));
@@ -148,28 +147,28 @@ fn a_kill_under_writers_loses_nothing_acknowledged() {
 fn the_reference_takes_the_files_over_and_gives_them_back() {
     let folder = Folder::new().expect("a folder");
     let files = folder.path();
-    // After a clean stop as they are.
-    let based = ours(files);
+    // After a clean stop, the files need no settling.
+    let based = start_systole(files);
     let acknowledged = writers_until(&based, 60, Signal::SIGTERM);
     assert!(based.wait().expect("it ends").success());
     assert!(!has_journal(files));
-    let theirs = reference(files);
+    let theirs = start_upstream(files);
     let found = values(&theirs);
     assert_kept(&found, &acknowledged);
     theirs.stop().expect("it ends");
-    // Back on ours; after a kill they have to be settled first.
-    let based = ours(files);
+    // Switch back to Systole. After a kill, the files must be settled first.
+    let based = start_systole(files);
     assert_eq!(values(&based), found);
     let acknowledged = writers_until(&based, 60, Signal::SIGKILL);
     drop(based);
     let (code, said) = settle(files);
     assert_eq!(code, Some(0), "{said}");
     assert!(!has_journal(files));
-    let theirs = reference(files);
+    let theirs = start_upstream(files);
     let found = values(&theirs);
     assert_kept(&found, &acknowledged);
     theirs.stop().expect("it ends");
-    let based = ours(files);
+    let based = start_systole(files);
     assert_eq!(values(&based), found);
     assert!(based.stop().expect("it ends").success());
 }
@@ -180,7 +179,7 @@ fn settling_leaves_a_daemon_alone_and_nothing_behind() {
     assert_eq!(settle(&missing), (Some(0), String::new()));
     let folder = Folder::new().expect("a folder");
     assert_eq!(settle(folder.path()), (Some(0), String::new()));
-    let based = ours(folder.path());
+    let based = start_systole(folder.path());
     let (code, said) = settle(folder.path());
     assert_eq!(code, Some(75), "{said}");
     assert!(said.contains("are in use") && said.contains("Stop the cluster"), "{said}");

@@ -1,5 +1,5 @@
-//! The program itself: its command line, and Debian's tools on a daemon that is
-//! alone, in namespaces of its own.
+//! Tests of the program: its command line, and Debian's tools against a stand-alone daemon in its
+//! own namespaces.
 
 mod alone;
 mod faults;

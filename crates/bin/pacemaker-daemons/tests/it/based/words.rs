@@ -1,25 +1,25 @@
-//! What is printed before anything runs.
+//! The command line: the output and exit status of invocations that start no daemon.
 
 use std::process::Command;
 
-/// Debian's, beside which this one is looked at.
+/// Debian's daemon, for comparison.
 const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-based";
 
-fn run(words: &[&str]) -> (Option<i32>, String, String) {
-    run_of(env!("CARGO_BIN_EXE_pacemaker-based"), words)
+fn run(args: &[&str]) -> (Option<i32>, String, String) {
+    run_of(env!("CARGO_BIN_EXE_pacemaker-based"), args)
 }
 
-/// Runs one of both where nobody else runs.
-fn run_of(program: &str, words: &[&str]) -> (Option<i32>, String, String) {
+/// Runs Systole's or Debian's daemon in isolation from any other.
+fn run_of(program: &str, args: &[&str]) -> (Option<i32>, String, String) {
     let mut command = Command::new("unshare");
-    command.args(["--net", "--mount", program]).args(words);
+    command.args(["--net", "--mount", program]).args(args);
     let output = command.env("PCMK_logfile", "none").env("PCMK_logfacility", "none").output();
     let output = output.expect("it runs");
     let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
     (output.status.code(), text(output.stdout), text(output.stderr))
 }
 
-/// Name, type and default of each option in metadata.
+/// The name, type and default of each option in the metadata.
 fn options(metadata: &str) -> Vec<[Option<String>; 3]> {
     let doc = ha_xml::Document::parse(metadata.as_bytes()).expect("XML");
     let parameters = doc.root().child("parameters").expect("there are some");
@@ -33,8 +33,8 @@ fn options(metadata: &str) -> Vec<[Option<String>; 3]> {
 
 #[test]
 fn metadata_names_the_options_that_it_reads() {
-    for words in [&["metadata"][..], &["METADATA"], &["-V", "metadata"]] {
-        let (ours, theirs) = (run(words), run_of(REFERENCE, words));
+    for args in [&["metadata"][..], &["METADATA"], &["-V", "metadata"]] {
+        let (ours, theirs) = (run(args), run_of(REFERENCE, args));
         assert_eq!((ours.0, theirs.0), (Some(0), Some(0)));
         let found = options(&ours.1);
         assert_eq!(found, options(&theirs.1));
@@ -47,21 +47,21 @@ fn mistakes_end_it_as_they_end_the_reference() {
     let folder = std::env::temp_dir().join(format!("based-words-{}", std::process::id()));
     std::fs::create_dir_all(&folder).expect("made");
     let folder_name = folder.to_str().expect("plain");
-    for (words, expected) in [
+    for (args, expected) in [
         (&["--bogus"][..], 64),
         (&["-x"], 64),
         (&["-r"], 64),
         (&["-s", "-r", "/nowhere/at/all"], 100),
         (&["-s", "-r", "/etc/passwd"], 100),
-        // It is root's alone.
+        // Only root can write to this directory.
         (&["-s", "-r", folder_name], 100),
     ] {
-        let (ours, theirs) = (run(words), run_of(REFERENCE, words));
-        assert_eq!((ours.0, theirs.0), (Some(expected), Some(expected)), "{words:?}: {ours:?}");
-        assert_eq!(ours.1, "", "{words:?}");
+        let (ours, theirs) = (run(args), run_of(REFERENCE, args));
+        assert_eq!((ours.0, theirs.0), (Some(expected), Some(expected)), "{args:?}: {ours:?}");
+        assert_eq!(ours.1, "", "{args:?}");
         if expected == 100 {
             let said = |text: &str| text.lines().any(|line| line.starts_with("ERROR: Bad perm"));
-            assert!(said(&ours.2) && said(&theirs.2), "{words:?}: {ours:?} {theirs:?}");
+            assert!(said(&ours.2) && said(&theirs.2), "{args:?}: {ours:?} {theirs:?}");
         }
     }
     std::fs::remove_dir(&folder).expect("empty");

@@ -1,30 +1,30 @@
-//! [STO-15] A mistake in a hand-edited `cib.xml` never starts a node without resources.
+//! [STO-15] An error in a hand-edited `cib.xml` never starts a node without resources.
 
 use cib_store::{From, names, text};
 use ha_xml::Document;
-use sim::cib_disk::{Bench, NOTHING};
+use sim::cib_disk::{Bench, EMPTY_CIB};
 use testkit::disk::Folder;
 
 const RESOURCES: &str =
     "<resources><primitive id=\"web\" class=\"ocf\" type=\"Dummy\"/></resources>";
 
 fn configured() -> String {
-    NOTHING.replace("<resources/>", RESOURCES)
+    EMPTY_CIB.replace("<resources/>", RESOURCES)
 }
 
 /// A directory with this `cib.xml`, and perhaps a stale digest and an archive.
-fn folder(edited: &str, stale_digest: bool, archive: Option<&str>) -> Folder {
-    let mut folder = Folder::new();
-    folder.put(names::XML, edited.as_bytes());
+fn disk(edited: &str, stale_digest: bool, archive: Option<&str>) -> Folder {
+    let mut disk = Folder::new();
+    disk.put(names::XML, edited.as_bytes());
     if stale_digest {
-        folder.put(names::SIG, "0".repeat(32).as_bytes());
+        disk.put(names::SIG, "0".repeat(32).as_bytes());
     }
     if let Some(archive) = archive {
         let file = text::base_text(&Document::parse(archive.as_bytes()).expect("well-formed"));
-        folder.put("cib-0.raw", &file.text);
-        folder.put("cib-0.raw.sig", file.digest.as_bytes());
+        disk.put("cib-0.raw", &file.text);
+        disk.put("cib-0.raw.sig", file.digest.as_bytes());
     }
-    folder
+    disk
 }
 
 /// Edited files that cannot be used, each with whether its old digest is still there.
@@ -46,20 +46,20 @@ fn unusable() -> Vec<(String, bool)> {
 #[test]
 fn an_unambiguous_mistake_is_repaired_and_logged() {
     let edited = configured().replace("<resources>", "<resources><!-- keep -- see ticket 7 -->");
-    let bench = Bench::start(folder(&edited, false, None), 1).expect("it starts");
+    let bench = Bench::start(disk(&edited, false, None), 1).expect("it starts");
     assert_eq!(bench.started().from, From::File);
     assert_eq!(bench.started().cib.by_id("web").count(), 1);
-    assert!(bench.said.iter().any(|(_, text)| text.contains("repaired")), "{:?}", bench.said);
+    assert!(bench.log.iter().any(|(_, text)| text.contains("repaired")), "{:?}", bench.log);
 }
 
 #[test]
 fn the_node_does_not_start_when_no_archive_has_resources() {
     for (edited, stale_digest) in unusable() {
-        for archive in [None, Some(NOTHING)] {
-            let Err(why) = Bench::start(folder(&edited, stale_digest, archive), 1) else {
+        for archive in [None, Some(EMPTY_CIB)] {
+            let Err(why) = Bench::start(disk(&edited, stale_digest, archive), 1) else {
                 panic!("started on {edited}");
             };
-            assert!(why.contains("this node does not start"), "{edited}: {why}");
+            assert!(why.to_string().contains("this node does not start"), "{edited}: {why}");
         }
     }
 }
@@ -67,8 +67,8 @@ fn the_node_does_not_start_when_no_archive_has_resources() {
 #[test]
 fn an_archive_with_resources_is_the_fallback() {
     for (edited, stale_digest) in unusable() {
-        let folder = folder(&edited, stale_digest, Some(&configured()));
-        let bench = Bench::start(folder, 1).expect("it starts");
+        let disk = disk(&edited, stale_digest, Some(&configured()));
+        let bench = Bench::start(disk, 1).expect("it starts");
         assert_eq!(bench.started().from, From::Archive("cib-0.raw".into()), "{edited}");
         assert_eq!(bench.started().cib.by_id("web").count(), 1);
     }

@@ -1,5 +1,5 @@
-//! Power cuts at every write and sync. In a long test, the mistakes of
-//! docs/spec/cib-storage.md are planted too, and each must be found.
+//! Simulates a power loss at every write and sync. A long test also checks that each mutant of
+//! `docs/spec/cib-storage.md` is detected.
 
 mod cases;
 #[cfg(debug_assertions)]

@@ -1,8 +1,8 @@
-//! The mistakes of docs/spec/cib-storage.md, each of which must be found.
+//! The tests must detect each mutant of `docs/spec/cib-storage.md`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use sim::cib_disk::{Bench, Plan, SOMETHING};
+use sim::cib_disk::{Bench, CONFIGURED_CIB, Plan};
 
 use crate::cib_disk::cases;
 
@@ -27,8 +27,8 @@ const MUTANTS: &[&str] = &[
     "STO-9/weaken",
 ];
 
-/// What finds the mutant that is switched on.
-fn finder() -> Option<String> {
+/// The first failure with the active mutant, if there is one.
+fn first_failure() -> Option<String> {
     for (name, case) in cases::ALL {
         let held = catch_unwind(AssertUnwindSafe(case));
         if !matches!(held, Ok(Ok(()))) {
@@ -36,12 +36,12 @@ fn finder() -> Option<String> {
         }
     }
     for seed in 0..40 {
-        let plan = Plan { steps: 80, lives: 3, faults: seed % 2 == 1 };
-        let first = (seed % 3 != 0).then_some(SOMETHING);
+        let plan = Plan { steps: 80, runs: 3, faults: seed % 2 == 1 };
+        let first = (seed % 3 != 0).then_some(CONFIGURED_CIB);
         let ran = catch_unwind(AssertUnwindSafe(|| Bench::run(seed, plan, first)));
         match ran {
             Ok(Ok(_)) => {}
-            Ok(Err(why)) => return Some(why.chars().take(120).collect()),
+            Ok(Err(why)) => return Some(why.to_string().chars().take(120).collect()),
             Err(_) => return Some(format!("seed {seed}: a panic")),
         }
     }
@@ -52,11 +52,11 @@ fn finder() -> Option<String> {
 #[ignore = "long: a full campaign"]
 fn every_planted_mistake_is_found() {
     sansio::mutant::set(None);
-    assert_eq!(finder(), None, "without a mistake");
+    assert_eq!(first_failure(), None, "without a mistake");
     let mut survived = Vec::new();
     for mutant in MUTANTS {
         sansio::mutant::set(Some(mutant));
-        match finder() {
+        match first_failure() {
             Some(by) => println!("{mutant:14} {by}"),
             None => survived.push(*mutant),
         }
