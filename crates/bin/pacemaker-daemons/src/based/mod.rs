@@ -5,7 +5,7 @@
 //! Pacemaker's CIB manager wherever tools and administrators depend on them.
 
 mod arguments;
-mod folder;
+mod directory;
 mod login;
 mod schemas;
 mod settle;
@@ -58,7 +58,7 @@ fn serve(args: ServeOptions) -> ExitCode {
         let text = format!("Using custom config location: {}", args.root.display());
         host::say_once(&process, "main", &[(Level::Notice, &text)]);
     }
-    if let Err(why) = folder::check(&args.root) {
+    if let Err(why) = directory::check(&args.root) {
         let root = args.root.display();
         eprintln!("ERROR: Bad permissions on {root} (see logs for details)");
         let text = format!("Terminating due to bad permissions on {root}: {why}");

@@ -26,11 +26,11 @@ mod config;
 mod interface;
 pub mod journal;
 mod loaded;
+mod loader;
+mod messages;
 pub mod names;
-mod run;
-mod say;
-mod start;
 pub mod text;
+mod writer;
 
 use sansio::edge::{FilesId, FilesOutcome};
 use sansio::{Core, Mono, Now, Outbox};
@@ -41,8 +41,8 @@ pub use interface::{BASE_LANE, Durability, Fault, Input, JOURNAL_LANE, Output};
 pub use loaded::{From, Started};
 pub use text::{BaseJob, BaseText};
 
-use run::DiskWriter;
-use start::{LoadStep, Loader};
+use loader::{LoadStep, Loader};
+use writer::DiskWriter;
 
 /// The most outputs that one input can cause.
 const MAX_OUTPUTS: usize = 128;

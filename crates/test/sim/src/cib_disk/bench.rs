@@ -12,7 +12,7 @@ use testkit::disk::Folder;
 
 use crate::cib_disk::error::BenchError;
 use crate::cib_disk::history::{EMPTY_CIB, History};
-use crate::cib_disk::reference::read_as_upstream;
+use crate::cib_disk::upstream::read_as_upstream;
 
 /// The parameters of a history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

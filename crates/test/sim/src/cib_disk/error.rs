@@ -4,7 +4,7 @@ use cib_store::Durability;
 use ha_xml::ParseError;
 use sansio::edge::Level;
 
-use crate::cib_disk::reference::UpstreamError;
+use crate::cib_disk::upstream::UpstreamError;
 
 #[derive(Debug, thiserror::Error)]
 pub enum BenchError {

@@ -10,9 +10,9 @@
 mod bench;
 mod error;
 mod history;
-mod reference;
+mod upstream;
 
 pub use bench::{Bench, Coverage, Plan};
 pub use error::BenchError;
 pub use history::{CONFIGURED_CIB, EMPTY_CIB, History};
-pub use reference::{UpstreamError, read_as_upstream};
+pub use upstream::{UpstreamError, read_as_upstream};

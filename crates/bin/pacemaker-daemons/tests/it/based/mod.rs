@@ -1,8 +1,8 @@
 //! Tests of the program: its command line, and Debian's tools against a stand-alone daemon in its
 //! own namespaces.
 
-mod alone;
+mod command_line;
 mod faults;
 mod fixtures;
 mod journal;
-mod words;
+mod stand_alone;

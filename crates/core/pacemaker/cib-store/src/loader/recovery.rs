@@ -13,7 +13,7 @@ use crate::journal::{self, Base, Check, Journal, JournalId, Record, Tail};
 use crate::loaded::{ExpectedFiles, From, Started};
 use crate::names;
 use crate::text::{self, Read, Unusable};
-use crate::{change, say};
+use crate::{change, messages};
 
 /// The loaded CIB, and the state of the files that the writer starts from.
 pub(crate) struct Recovery {
@@ -47,7 +47,7 @@ pub(super) fn recover(
         Some((name, _)) => From::Archive(name.clone()),
         None => From::Nothing,
     };
-    say::report_fallback(config, &from, &mut messages);
+    messages::report_fallback(config, &from, &mut messages);
     let digest = chosen.as_ref().map(|(_, read)| read.digest);
     let is_signed_primary = from == From::File && files.has(names::SIG);
     let mut cib = match chosen {
@@ -55,14 +55,14 @@ pub(super) fn recover(
         None => text::parse_empty_cib(&config.nothing),
     };
     let missing = text::prepare_for_use(&mut cib, config.keep_status);
-    say::report_missing_version(&missing, &mut messages);
+    messages::report_missing_version(&missing, &mut messages);
 
     let mut journal = RecoveredJournal::default();
     match open_journal(files) {
         FoundJournal::None => {}
         FoundJournal::Damaged(why) => {
             let saved_as = aside.rename(names::JOURNAL);
-            messages.push((Level::Error, say::journal_damaged(config, &why, &saved_as)));
+            messages.push((Level::Error, messages::journal_damaged(config, &why, &saved_as)));
         }
         FoundJournal::Journal(found, bases) => {
             journal = recover_journal(&mut cib, &found, &bases, digest, &mut aside, &mut messages);
@@ -118,18 +118,20 @@ fn recover_journal(
     if let Some(lost) = &outcome.lost {
         let saved_as =
             if base_number.is_some() { aside.link() } else { aside.rename(names::JOURNAL) };
-        messages
-            .push((Level::Error, say::journal_not_replayed(config, found, cib, lost, &saved_as)));
+        messages.push((
+            Level::Error,
+            messages::journal_not_replayed(config, found, cib, lost, &saved_as),
+        ));
     }
     if outcome.replayed > 0 {
-        messages.push((Level::Notice, say::replayed(config, outcome.replayed, cib)));
+        messages.push((Level::Notice, messages::replayed(config, outcome.replayed, cib)));
     }
     match found.tail {
         Tail::Damaged(len) if outcome.lost.is_none() => {
             let saved_as = aside.link();
-            messages.push((Level::Error, say::tail_damaged(config, len, cib, &saved_as)));
+            messages.push((Level::Error, messages::tail_damaged(config, len, cib, &saved_as)));
         }
-        Tail::Cut(len) => messages.push((Level::Info, say::tail_truncated(config, len))),
+        Tail::Cut(len) => messages.push((Level::Info, messages::tail_truncated(config, len))),
         Tail::Damaged(_) | Tail::None => {}
     }
     let is_set_aside = outcome.lost.is_some() && base_number.is_none();
@@ -189,20 +191,21 @@ fn matching_base(
 struct Replayed {
     replayed: usize,
     /// Set if some changes could not be replayed.
-    lost: Option<say::LostChanges>,
+    lost: Option<messages::LostChanges>,
 }
 
 fn replay(cib: &mut Document, found: &Journal, base_number: Option<u64>) -> Replayed {
     let Some(last_in_file) = base_number else {
         let missing = found.records.len();
-        let lost = (missing > 0).then_some(say::LostChanges { missing, why: None });
+        let lost = (missing > 0).then_some(messages::LostChanges { missing, why: None });
         return Replayed { replayed: 0, lost };
     };
     let missing_records: Vec<&Record> =
         found.records.iter().filter(|r| r.number > last_in_file).collect();
     for (index, record) in missing_records.iter().enumerate() {
         if let Err(why) = change::replay(cib, record) {
-            let lost = say::LostChanges { missing: missing_records.len() - index, why: Some(why) };
+            let lost =
+                messages::LostChanges { missing: missing_records.len() - index, why: Some(why) };
             return Replayed { replayed: index, lost: Some(lost) };
         }
     }
@@ -224,7 +227,7 @@ impl SetAside<'_> {
         // start would accept the unusable file without a digest.
         self.steps.push(FileStep::SyncFolder);
         let sig = self.files.has(names::SIG).then(|| self.rename(names::SIG));
-        messages.push(say::unusable(self.config, why, xml.as_deref(), sig.as_deref()));
+        messages.push(messages::unusable(self.config, why, xml.as_deref(), sig.as_deref()));
     }
 
     /// Sets a file aside, and returns its new name.

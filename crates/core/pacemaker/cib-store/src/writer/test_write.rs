@@ -8,7 +8,7 @@ use sansio::{Mono, Now};
 
 use super::{DiskWriter, StoreOutbox};
 use crate::interface::{Durability, Fault, JOURNAL_LANE, Output};
-use crate::{names, say};
+use crate::{messages, names};
 
 /// Written in addition to the change's size, for the journal's header and the record's frame.
 const MARGIN_BYTES: usize = 4096;
@@ -85,7 +85,7 @@ impl DiskWriter {
     ) {
         let Some(since) = self.test_writes.pending.remove(&id) else { return };
         let fault = outcome.as_ref().err().map(|failed| {
-            Fault::new(say::test_write_failed(&self.config, *failed), Some(failed.error))
+            Fault::new(messages::test_write_failed(&self.config, *failed), Some(failed.error))
         });
         if fault.is_some() {
             // No change may pass unchecked while the disk fails.

@@ -10,7 +10,7 @@ use sansio::{Mono, Now, mutant};
 use super::{DiskWriter, RETRY_INTERVAL, StoreOutbox, Timer};
 use crate::interface::{Fault, JOURNAL_LANE};
 use crate::journal::{self, Base, Check, Head, JournalId, Record};
-use crate::{names, say};
+use crate::{messages, names};
 
 /// The limit on the records in one write, unless a single record is larger.
 const MAX_BATCH_BYTES: usize = 16 << 20;
@@ -316,7 +316,7 @@ impl DiskWriter {
             self.journal.abandoned.push(open.id);
         }
         self.required_in_base = Some(self.last_change);
-        let why = say::journal_failed(&self.config, failed);
+        let why = messages::journal_failed(&self.config, failed);
         self.fault = Some(Fault::new(why, Some(failed.error)));
     }
 }

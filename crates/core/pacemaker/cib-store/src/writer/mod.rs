@@ -5,9 +5,9 @@
 //! being replaced at the same time.
 
 mod base;
-mod check;
+mod durability;
 mod journal;
-mod state;
+mod test_write;
 
 use std::time::Duration;
 
@@ -18,11 +18,11 @@ use sansio::{Mono, Now, Outbox, TimerTable};
 use crate::change::Change;
 use crate::config::Config;
 use crate::interface::{BASE_LANE, Durability, Fault, Input, Output};
-use crate::say;
-use crate::start::Recovery;
+use crate::loader::Recovery;
+use crate::messages;
 use base::{BaseState, Cleanup};
-use check::TestWrites;
 use journal::JournalState;
+use test_write::TestWrites;
 
 /// How long after a change the write of `cib.xml` is started [STO-12].
 const BASE_DELAY: Duration = Duration::from_millis(700);
@@ -142,7 +142,10 @@ impl DiskWriter {
             Input::Files { id, outcome } => self.on_files_done(now, id, &outcome, out),
             Input::Judged { valid: true } => self.awaits_validation = false,
             Input::Judged { valid: false } => {
-                out.push(Output::Log { level: Level::Error, text: say::invalid(&self.config) });
+                out.push(Output::Log {
+                    level: Level::Error,
+                    text: messages::invalid(&self.config),
+                });
             }
             Input::Changed(change) => self.on_change(now, &change, out),
             Input::BaseMade { id, base } => self.on_base_formatted(id, base),
@@ -232,7 +235,7 @@ impl DiskWriter {
             if let Err(failed) = outcome
                 && cleanup.last_rename.is_some_and(|last| failed.step as usize <= last)
             {
-                let why = say::cannot_set_aside(&self.config, *failed);
+                let why = messages::cannot_set_aside(&self.config, *failed);
                 self.disable_writes(why, out);
             }
         }
@@ -266,7 +269,7 @@ impl DiskWriter {
 
     fn complete_stop(&mut self, is_incomplete: bool, out: &mut StoreOutbox) {
         if is_incomplete && !self.is_all_in_base() {
-            let text = say::shutdown_incomplete(&self.config, self.last_change - self.durable);
+            let text = messages::shutdown_incomplete(&self.config, self.last_change - self.durable);
             out.push(Output::Log { level: Level::Error, text });
         }
         self.has_stopped = true;

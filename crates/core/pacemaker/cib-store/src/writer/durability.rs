@@ -5,7 +5,7 @@ use sansio::edge::Level;
 
 use super::{DISK_TIMEOUT, DiskWriter, StoreOutbox, Timer};
 use crate::interface::{Durability, Fault, Output};
-use crate::say;
+use crate::messages;
 
 impl DiskWriter {
     /// Disables all further writes. Changes then count as durable, so that no client waits.
@@ -44,9 +44,10 @@ impl DiskWriter {
             self.in_flight_since().is_some_and(|since| since + DISK_TIMEOUT <= now.mono);
         let state = match &self.fault {
             Some(fault) => Durability::Waiting(fault.clone()),
-            None if is_unresponsive => {
-                Durability::Waiting(Fault::new(say::unresponsive(&self.config, DISK_TIMEOUT), None))
-            }
+            None if is_unresponsive => Durability::Waiting(Fault::new(
+                messages::unresponsive(&self.config, DISK_TIMEOUT),
+                None,
+            )),
             None => Durability::Durable,
         };
         if state == self.state {
@@ -59,9 +60,9 @@ impl DiskWriter {
         };
         let (level, text) = match &state {
             Durability::Waiting(Fault { why, .. }) | Durability::Off(why) => {
-                (Level::Error, say::not_durable(why))
+                (Level::Error, messages::not_durable(why))
             }
-            Durability::Durable => (Level::Notice, say::durable_again(&self.config)),
+            Durability::Durable => (Level::Notice, messages::durable_again(&self.config)),
         };
         if is_worth_logging {
             out.push(Output::Log { level, text });

@@ -4,7 +4,7 @@
 //! are unusable: first the directory listing, then `cib.xml` with its digest and the journal, and
 //! then one archive at a time, starting with the newest.
 
-mod choose;
+mod recovery;
 
 use std::collections::BTreeMap;
 
@@ -12,11 +12,11 @@ use sansio::edge::{FileFound, FileStep, FilesFailed, FilesOutcome, Level, Listin
 
 use crate::config::Config;
 use crate::loaded::{From, Started};
+use crate::messages;
 use crate::names;
-use crate::say;
 use crate::text::{self, Read, Unusable};
 
-pub(crate) use choose::Recovery;
+pub(crate) use recovery::Recovery;
 
 /// The size limits for reading each file.
 const MAX_XML_BYTES: u64 = 256 << 20;
@@ -96,13 +96,13 @@ impl Loader {
             // `cib.last` only numbers the archives, and the next write replaces it.
             Some(name) if name == names::LAST => {
                 self.messages
-                    .push((Level::Warning, say::archive_number_unreadable(config, failed)));
+                    .push((Level::Warning, messages::archive_number_unreadable(config, failed)));
                 self.read_primary(false)
             }
             Some(name) if is_inaccessible(name) => {
-                LoadStep::Refused(say::inaccessible(config, name))
+                LoadStep::Refused(messages::inaccessible(config, name))
             }
-            _ => LoadStep::Refused(say::unreadable(config, name, failed)),
+            _ => LoadStep::Refused(messages::unreadable(config, name, failed)),
         }
     }
 
@@ -160,15 +160,15 @@ impl Loader {
         // A dangling link is not a deliberate removal: its target may be on a missing mount
         // [STO-15].
         if self.has(names::XML) && self.content(names::XML).is_none() {
-            return LoadStep::Refused(say::inaccessible(config, names::XML));
+            return LoadStep::Refused(messages::inaccessible(config, names::XML));
         }
         self.stage = Stage::Archives;
         match text::read(self.content(names::XML), self.content(names::SIG)) {
             Ok(read) => {
                 if !self.contents.contains_key(names::SIG) {
-                    self.messages.push((Level::Warning, say::no_digest(config)));
+                    self.messages.push((Level::Warning, messages::no_digest(config)));
                 }
-                let repairs = read.repairs.iter().map(|repair| say::repaired(config, *repair));
+                let repairs = read.repairs.iter().map(|repair| messages::repaired(config, *repair));
                 self.messages.extend(repairs.map(|text| (Level::Warning, text)));
                 self.finish(Some((names::XML.into(), read)), config)
             }
@@ -196,7 +196,8 @@ impl Loader {
         match text::read(self.content(&name), sig) {
             Ok(read) => self.finish(Some((name, read)), config),
             Err(why) => {
-                self.messages.push((Level::Warning, say::archive_unusable(config, &name, &why)));
+                self.messages
+                    .push((Level::Warning, messages::archive_unusable(config, &name, &why)));
                 self.next_archive(config)
             }
         }
@@ -204,11 +205,11 @@ impl Loader {
 
     /// Recovers the CIB from the chosen file and the journal.
     fn finish(&mut self, chosen: Option<(String, Read)>, config: &Config) -> LoadStep {
-        let outcome = choose::recover(self, chosen, config);
+        let outcome = recovery::recover(self, chosen, config);
         match &self.primary_error {
-            Some(why) if self.would_lose_resources(&outcome.started) => {
-                LoadStep::Refused(say::would_lose_resources(config, why, &outcome.started.from))
-            }
+            Some(why) if self.would_lose_resources(&outcome.started) => LoadStep::Refused(
+                messages::would_lose_resources(config, why, &outcome.started.from),
+            ),
             Some(_) | None => LoadStep::Done(Box::new(outcome)),
         }
     }

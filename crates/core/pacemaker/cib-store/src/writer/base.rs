@@ -9,7 +9,7 @@ use crate::interface::{BASE_LANE, Fault, Output};
 use crate::journal::{self, Base, Check};
 use crate::loaded::ExpectedFiles;
 use crate::text::{self, BaseJob, BaseText};
-use crate::{names, say};
+use crate::{messages, names};
 
 const EPERM: i32 = 1;
 const ENOENT: i32 = 2;
@@ -226,7 +226,7 @@ impl DiskWriter {
         match outcome {
             Ok(_) => self.on_base_written(now, &write, out),
             Err(FilesFailed { error: FileError::Changed, .. }) => {
-                self.disable_writes(say::modified_externally(&self.config), out);
+                self.disable_writes(messages::modified_externally(&self.config), out);
             }
             Err(failed) => self.on_base_failed(now, &write, *failed, out),
         }
@@ -289,12 +289,12 @@ impl DiskWriter {
             Some(FileStep::Link { from, .. }) if failed.error == FileError::System(EPERM) => {
                 state.disk.cannot_link = true;
                 state.is_due = true;
-                let text = say::not_archived(&self.config, from);
+                let text = messages::not_archived(&self.config, from);
                 out.push(Output::Log { level: Level::Warning, text });
             }
             _ => {
                 self.submit(BASE_LANE, remove_temporaries.to_vec(), out);
-                let why = say::base_failed(&self.config, failed);
+                let why = messages::base_failed(&self.config, failed);
                 self.schedule_retry(now, &why, Some(failed.error), out);
             }
         }
@@ -317,7 +317,7 @@ impl DiskWriter {
             out.push(Output::NotDurable(fault));
         } else if self.base.logged_failure.as_deref() != Some(why) {
             self.base.logged_failure = Some(why.to_string());
-            let text = say::base_outdated(&self.config, why);
+            let text = messages::base_outdated(&self.config, why);
             out.push(Output::Log { level: Level::Warning, text });
         }
     }
@@ -327,7 +327,7 @@ impl DiskWriter {
         self.fault = None;
         self.timers.disarm(Timer::Retry);
         if self.base.logged_failure.take().is_some() {
-            let text = say::base_up_to_date(&self.config);
+            let text = messages::base_up_to_date(&self.config);
             out.push(Output::Log { level: Level::Notice, text });
         }
     }
