@@ -50,8 +50,8 @@ mod tests {
 
     #[test]
     fn owner_and_group_are_looked_at() {
-        let directory = std::env::temp_dir().join(format!("based-folder-{}", std::process::id()));
-        std::fs::create_dir_all(&directory).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = temporary.path().to_owned();
         let set = |mode| {
             use std::os::unix::fs::PermissionsExt;
             std::fs::set_permissions(&directory, std::fs::Permissions::from_mode(mode)).unwrap();
@@ -64,7 +64,7 @@ mod tests {
         assert!(
             is_writable(&set(0o070), uid + 1, gid) && !is_writable(&metadata, uid + 1, gid + 1)
         );
-        std::fs::remove_dir_all(&directory).unwrap();
+        temporary.close().unwrap();
         assert!(check(&directory).unwrap_err().to_string().contains("No such file"));
     }
 }

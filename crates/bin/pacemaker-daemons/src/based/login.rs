@@ -129,8 +129,8 @@ mod tests {
 
     #[test]
     fn a_port_is_found_in_the_cib_and_in_the_journal() {
-        let directory = std::env::temp_dir().join(format!("based-ports-{}", std::process::id()));
-        std::fs::create_dir_all(&directory).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = temporary.path().to_owned();
         let write = |name, bytes: &[u8]| std::fs::write(directory.join(name), bytes).unwrap();
         assert!(!may_be_needed(&directory));
         write("cib.xml", b"<cib><nvpair name='remote-port'/></cib>");
@@ -140,6 +140,6 @@ mod tests {
         write("cib.journal", b"");
         write("cib.xml", b"<cib remote-clear-port='1234'/>");
         assert!(may_be_needed(&directory));
-        std::fs::remove_dir_all(&directory).unwrap();
+        temporary.close().unwrap();
     }
 }

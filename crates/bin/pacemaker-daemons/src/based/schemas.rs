@@ -36,8 +36,8 @@ mod tests {
 
     #[test]
     fn the_newest_file_counts() {
-        let directory = std::env::temp_dir().join(format!("based-schemas-{}", std::process::id()));
-        std::fs::create_dir_all(&directory).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = temporary.path().to_owned();
         assert!(newest(&directory).is_err());
         for name in ["pacemaker-2.10.rng", "pacemaker-3.9.rng", "pacemaker-next.rng", "x.rng"] {
             std::fs::write(directory.join(name), "").unwrap();
@@ -45,7 +45,7 @@ mod tests {
         // A schema from a later release is not supported.
         std::fs::write(directory.join("pacemaker-4.1.rng"), "").unwrap();
         assert_eq!(newest(&directory).unwrap(), Version::new(3, 9));
-        std::fs::remove_dir_all(&directory).unwrap();
+        temporary.close().unwrap();
         assert!(newest(&directory).is_err());
     }
 }

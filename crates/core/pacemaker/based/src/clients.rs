@@ -38,7 +38,7 @@ const FLOW_CONTROL_OFF: u8 = 0;
 /// A longer client name is ignored.
 const MAX_NAME_BYTES: usize = 256;
 
-/// All clients. Each has an entry in `registry` and in `sessions`, and a remote one also in `remote`.
+/// All clients. Each is in `registry` and in `sessions`, and a remote one is also in `remote`.
 pub(crate) struct Clients {
     /// The clients' identities, and the encoding of IPC frames.
     registry: messaging::ipc::Clients,

@@ -1,8 +1,8 @@
 //! Detects and repairs differences between the nodes' CIBs.
 //!
 //! Nodes normally stay equal, because they execute the same changes in the same order. When one has
-//! diverged, a *full sync* repairs it: a `cib_replace` message with a peer's whole CIB. The primary,
-//! which is the DC's CIB manager, finds such nodes by comparing digests.
+//! diverged, a *full sync* repairs it: a `cib_replace` message with a peer's whole CIB. The
+//! primary, which is the DC's CIB manager, finds such nodes by comparing digests.
 
 mod digest;
 

@@ -405,12 +405,9 @@ fn replacement_steps(
     steps.push(rename(names::NEW_SIG, names::SIG));
     steps.push(FileStep::SyncFolder);
     if mutant::active("STO-2/remove") {
-        let last = steps.len() - 1;
-        let mut at = 0;
-        steps.retain(|step| {
-            at += 1;
-            at > last || *step != FileStep::SyncFolder
-        });
+        let final_sync = steps.pop();
+        steps.retain(|step| *step != FileStep::SyncFolder);
+        steps.extend(final_sync);
     }
     steps
 }
