@@ -2,18 +2,18 @@
 //! read is written again as it was.
 #![no_main]
 
-use cib_store::journal::{self, HEAD_LEN};
+use cib_store::journal::{self, HEADER_BYTES};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    if let Ok((id, bases)) = journal::decode_note(bytes) {
-        assert_eq!(journal::encode_note(id, &bases), bytes);
+    if let Ok((id, bases)) = journal::decode_base_entry(bytes) {
+        assert_eq!(journal::encode_base_entry(id, &bases), bytes);
     }
     let Ok(journal) = journal::decode(bytes) else { return };
-    let (mut again, mut last) = journal::encode_head(&journal.head);
-    assert_eq!(again.len(), HEAD_LEN);
+    let (mut again, mut last) = journal::encode_header(&journal.header);
+    assert_eq!(again.len(), HEADER_BYTES);
     for record in &journal.records {
         let body = journal::encode_body(record);
-        last = journal::encode_record(&mut again, journal.head.id, last, &body);
+        last = journal::encode_record(&mut again, journal.header.id, last, &body);
     }
     assert!(bytes.starts_with(&again));
 });

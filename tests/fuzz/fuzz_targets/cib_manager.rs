@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
 
-use based::{Based, Config, Files};
+use based::{Based, Config, StorageConfig};
 use messaging::ipc::{Codec, Flags, Users};
 use pcmk_types::FeatureSet;
 use sansio::edge::{Conn, Credentials, FilesFailed, Input, Output};
@@ -69,7 +69,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         seed: 7,
         feature_limit: FeatureSet::HIGHEST,
         newest_schema: schema::Version::new(3, 9),
-        files: Files { writes: false, ..Files::written(Path::new("/cib"), [0; 16]) },
+        files: StorageConfig { writes: false, ..StorageConfig::new(Path::new("/cib"), [0; 16]) },
     };
     let mut folder = Folder::new();
     folder.put("cib.xml", CIB);

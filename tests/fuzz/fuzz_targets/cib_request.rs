@@ -14,7 +14,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     cib.index_ids(1);
     for user in [None, Some("alice")] {
         let like = Call { user, stamp: "now", ..Call::new(Operation::Query) };
-        let Some(call) = Call::of_request(request.root(), &like) else { return };
+        let Some(call) = Call::from_request(request.root(), &like) else { return };
         let before = cib.document().to_text(Form::UNFORMATTED);
         if !cib.perform(&call).is_ok() {
             assert_eq!(cib.document().to_text(Form::UNFORMATTED), before);
