@@ -1,26 +1,27 @@
-//! Which daemon a message comes from or is meant for.
+//! The daemon types by which cluster messages are addressed.
 
-/// A number in a message's head: one of Pacemaker's daemons, or the process id
-/// of a client that speaks for itself.
+/// The type of a message's sender or recipient, as encoded in the header. It is one of Pacemaker's
+/// daemons, or the process ID of a client that is not a daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[deprecated = "later:Kind=DaemonType"]
 pub struct Kind(pub u32);
 
 impl Kind {
-    /// Nobody in particular.
+    /// No particular daemon.
     pub const NONE: Self = Self(0);
-    /// The membership layer of old; nobody may send to it.
+    /// The obsolete OpenAIS membership layer, which is not a valid recipient.
     pub const AIS: Self = Self(1);
     /// The executor.
     pub const LRMD: Self = Self(2);
     /// The CIB manager.
     pub const CIB: Self = Self(3);
-    /// The controller, and in elections the attribute manager.
+    /// The controller. Attribute managers also use this type for their election messages.
     pub const CRMD: Self = Self(4);
     /// The attribute manager.
     pub const ATTRD: Self = Self(5);
-    /// The fencer's name of old.
+    /// The fencer's legacy type.
     pub const STONITHD: Self = Self(6);
-    /// The controller's graph executor.
+    /// The controller's transition engine.
     pub const TENGINE: Self = Self(7);
     /// The scheduler.
     pub const PENGINE: Self = Self(8);
@@ -39,8 +40,8 @@ impl Kind {
         (Self::STONITH_NG, "stonith-ng"),
     ];
 
-    /// The name under which a program takes part in messages: a daemon's old
-    /// name for its new one, any other as it is.
+    /// The name that a program uses in messages. Daemons use their names from before Pacemaker 2.0,
+    /// and other programs use their own.
     pub fn message_name(program: &str) -> &str {
         match program {
             "pacemaker-attrd" => "attrd",
@@ -53,9 +54,10 @@ impl Kind {
         }
     }
 
-    /// The number for a name, new or old, whatever its case; `dc` is the
-    /// controller. A number beyond the daemons' own stands for itself, anything
-    /// else is [`Kind::NONE`].
+    /// Parses a daemon's current or legacy name. Legacy names are not case-sensitive, and `dc`
+    /// means the controller. A number above the range of the daemons is a client's process ID.
+    /// Anything else gives [`DaemonType::NONE`].
+    #[deprecated = "later:named=from_name"]
     pub fn named(name: &str) -> Self {
         let name = Self::message_name(name);
         if name.eq_ignore_ascii_case("dc") {
@@ -66,7 +68,7 @@ impl Kind {
         known.map(|(kind, _)| *kind).or_else(number).unwrap_or(Self::NONE)
     }
 
-    /// The name for logs.
+    /// The legacy name, for log messages.
     pub fn name(self) -> &'static str {
         let known = Self::NAMES.iter().find(|(kind, _)| *kind == self);
         known.map_or("unknown", |(_, name)| name)

@@ -1,19 +1,18 @@
-//! Pacemaker's messages between nodes, and what a daemon knows of its peers.
+//! The format of Pacemaker's messages between nodes, and the peer cache.
 //!
-//! Every daemon of the resource manager is a member of a process group of the
-//! membership daemon and sends texts (XML) to all members or to one. Around
-//! each text stands a fixed head, [`Message`]; long texts are compressed.
-//! [`Peers`] keeps who the nodes are: their numbers and names, whether they are
-//! members, and whether the daemon's counterpart runs on them.
+//! Each clustered daemon joins a Corosync process group (CPG) and sends XML to one member or to
+//! all. A [`Message`] wraps the XML in a fixed header and compresses it if it is large. The
+//! [`PeerCache`] tracks each node's ID and name, whether it is a cluster member, and whether the
+//! daemon's peer is running on it.
 //!
 //! ```text
-//!   membership daemon ── group changes, views of quorum ──▶ Peers ──▶ PeerEvent
-//!                     ── bytes ──▶ Message::decode ──▶ text, if it is for us
-//!   text ──▶ Message::encode ──▶ bytes ──▶ membership daemon
+//!   Corosync ── CPG changes, quorum notifications ──▶ PeerCache ──▶ PeerEvent
+//!            ── bytes ──▶ Message::decode ──▶ XML, if it is addressed to this node
+//!   XML ──▶ Message::encode ──▶ bytes ──▶ Corosync
 //! ```
 //!
-//! Everything here is pure; the `cluster` crate holds the conversation with the
-//! membership daemon. `docs/spec/messages.md` has the rules.
+//! [`crate::cpg`] manages the connection to Corosync. The requirements are in
+//! `docs/spec/messages.md`.
 //!
 //! Sources: recordings of Pacemaker 2.1.5's daemons on a Corosync 3.1.7 ring;
 //! layouts and orders of checks as in `lib/cluster/cpg.c` and
@@ -30,11 +29,13 @@ pub use message::{
     Destination, HEAD_LEN, Local, Message, MessageError, NAME_MAX, Received, Sender,
 };
 pub use peers::{
-    ConfiguredNode, Known, Leaving, Member, Peer, PeerEvent, PeerKey, Peers, Processes, Reason,
-    RemoteNode, State, name_from_nodelist,
+    ConfiguredNode, Known, Leaving, Member, MembershipState, NodelistError, Peer, PeerEvent,
+    PeerKey, Peers, Processes, Reason, RemoteNode, name_from_nodelist,
 };
+// COMPAT: messaging::cluster::State => messaging::cluster::MembershipState
+pub use peers::MembershipState as State;
 
-/// The mutations of the specification.
+/// The mutants of this module's safety requirements.
 pub const MUTANTS: &[&str] = &[
     "MSG-1/remove",
     "MSG-1/weaken",
@@ -48,7 +49,7 @@ pub const MUTANTS: &[&str] = &[
 
 #[cfg(test)]
 mod tests {
-    /// Every planted mistake makes one of the rules' tests fail.
+    /// Each mutant must fail at least one of the tests of the safety requirements.
     #[cfg(debug_assertions)]
     #[test]
     fn every_mutant_is_found() {

@@ -1,4 +1,4 @@
-//! Votes and answers to them as they travel: the controllers' request, also
+//! The XML of `vote` and `no-vote` messages. They have the form of a controller request, even
 //! between attribute managers.
 
 use std::time::Duration;
@@ -7,70 +7,76 @@ use ha_xml::{Document, Form, NodeRef};
 use pcmk_types::FeatureSet;
 use sansio::Wall;
 
-/// What a message says.
+/// A `vote` or `no-vote` message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Ballot {
-    pub(crate) kind: Kind,
-    /// Whose election it is: the node's id in the CIB.
-    pub(crate) owner: String,
-    /// Which of the owner's elections.
-    pub(crate) round: u32,
+pub(super) struct Ballot {
+    pub(super) kind: BallotKind,
+    /// The CIB node ID of the candidate that started the round.
+    pub(super) owner: String,
+    /// The value of that candidate's round counter.
+    pub(super) round: u32,
     /// The sender's feature set.
-    pub(crate) level: FeatureSet,
+    pub(super) feature_set: FeatureSet,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
-    /// The sender wants to be elected; its process is so old.
-    Vote { age: Duration },
-    /// The sender has nothing against the owner.
+pub(super) enum BallotKind {
+    /// The sender is a candidate, and its process has used this much user CPU time.
+    Vote { cpu_time: Duration },
+    /// The sender concedes to the owner of the round.
     NoVote,
 }
 
+/// Why an election message is ignored [ELECT-6].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum BallotError {
+    #[error("it has no {0}")]
+    MissingField(&'static str),
+    #[error("it is missing uptime")]
+    InvalidCpuTime,
+    #[error("'{0}' is not a known election op")]
+    UnknownTask(String),
+    #[error("its election-id is not a valid number")]
+    InvalidRound,
+}
+
 impl Ballot {
-    /// Reads a message.
-    pub(crate) fn read(message: NodeRef<'_>) -> Result<Self, String> {
-        let text = |name: &str| message.attr(name).ok_or_else(|| format!("it has no {name}"));
-        let task = text("crm_task")?;
-        let round = text("election-id")?;
-        let round = number(round).and_then(|round| u32::try_from(round).ok());
-        let round = round.filter(|round| i32::try_from(*round).is_ok());
+    pub(super) fn parse(message: NodeRef<'_>) -> Result<Self, BallotError> {
+        let field = |name| message.attr(name).ok_or(BallotError::MissingField(name));
+        let task = field("crm_task")?;
+        let round = parse_number(field("election-id")?).and_then(|round| i32::try_from(round).ok());
         let kind = match task {
-            "vote" => Kind::Vote { age: age(message).ok_or("it is missing uptime")? },
-            "no-vote" => Kind::NoVote,
-            _ => return Err(format!("'{task}' is not a known election op")),
+            "vote" => BallotKind::Vote {
+                cpu_time: parse_cpu_time(message).ok_or(BallotError::InvalidCpuTime)?,
+            },
+            "no-vote" => BallotKind::NoVote,
+            _ => return Err(BallotError::UnknownTask(task.to_owned())),
         };
         Ok(Self {
             kind,
-            owner: text("election-owner")?.to_owned(),
-            round: round.ok_or("its election-id is not a valid number")?,
-            level: FeatureSet::parse(text("version")?),
+            owner: field("election-owner")?.to_owned(),
+            round: round.ok_or(BallotError::InvalidRound)?.cast_unsigned(),
+            feature_set: FeatureSet::parse(field("version")?),
         })
     }
 
-    /// As it is sent: `count` tells the messages of one second apart, `level` is
-    /// the feature set that we speak.
-    pub(crate) fn to_text(
-        &self,
-        to: Option<&str>,
-        at: Wall,
-        count: u32,
-        level: FeatureSet,
-    ) -> String {
+    /// Serializes the message. `sequence` distinguishes the references of messages that are sent
+    /// within the same second.
+    pub(super) fn to_xml(&self, to: Option<&str>, now: Wall, sequence: u32) -> String {
         let task = match self.kind {
-            Kind::Vote { .. } => "vote",
-            Kind::NoVote => "no-vote",
+            BallotKind::Vote { .. } => "vote",
+            BallotKind::NoVote => "no-vote",
         };
-        let reference = format!("{task}-crmd-{}-{count}", at.0.div_euclid(1_000_000_000));
+        let reference = format!("{task}-crmd-{}-{sequence}", now.0.div_euclid(1_000_000_000));
         let mut doc = Document::new("create_request_adv").expect("a name of XML");
         let root = doc.root().id();
         let mut set = |name: &str, value: &str| {
-            // Names of nodes have come in messages, so they can stand in one.
+            // Node names and IDs arrived in messages, so they are valid attribute values.
             let _ = doc.set_attr(root, name, value);
         };
         set("origin", "election");
         set("t", "crmd");
-        set("version", &level.to_string());
+        set("version", &self.feature_set.to_string());
         set("subt", "request");
         set("reference", &reference);
         set("crm_task", task);
@@ -81,22 +87,22 @@ impl Ballot {
         }
         set("election-owner", &self.owner);
         set("election-id", &self.round.to_string());
-        if let Kind::Vote { age } = self.kind {
-            set("election-age-sec", &age.as_secs().to_string());
-            // Whatever its name says.
-            set("election-age-nano-sec", &age.subsec_micros().to_string());
+        if let BallotKind::Vote { cpu_time } = self.kind {
+            set("election-age-sec", &cpu_time.as_secs().to_string());
+            // Despite its name, this field holds microseconds.
+            set("election-age-nano-sec", &cpu_time.subsec_micros().to_string());
         }
         doc.to_text(Form::UNFORMATTED)
     }
 }
 
-/// What the name calls nanoseconds are microseconds.
-fn age(message: NodeRef<'_>) -> Option<Duration> {
-    let seconds = number(message.attr("election-age-sec")?)?;
-    let micros = number(message.attr("election-age-nano-sec")?)?;
+fn parse_cpu_time(message: NodeRef<'_>) -> Option<Duration> {
+    let seconds = parse_number(message.attr("election-age-sec")?)?;
+    // Despite its name, this field holds microseconds.
+    let micros = parse_number(message.attr("election-age-nano-sec")?)?;
     Duration::from_secs(seconds).checked_add(Duration::from_micros(micros))
 }
 
-fn number(text: &str) -> Option<u64> {
+fn parse_number(text: &str) -> Option<u64> {
     text.trim().parse().ok()
 }

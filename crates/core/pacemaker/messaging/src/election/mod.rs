@@ -1,27 +1,36 @@
-//! One of the nodes that are active is chosen: the controllers' DC, the
-//! attribute managers' writer.
+//! Elects one of the active nodes: the DC among the controllers, or the writer among the attribute
+//! managers.
+//!
+//! A candidate broadcasts a `vote` for itself. Each peer either concedes with a `no-vote`, or
+//! outranks the candidate and broadcasts its own `vote`.
 //!
 //! ```text
-//!   vote()   ── "vote" to all ──▶  count() there: Verdict::Lost, and a "no-vote" comes back
-//!                                              or Verdict::Better: they vote themselves
-//!   count()  ◀─ "no-vote" ────────  Verdict::Counted
-//!   check()  all active nodes have answered: Output::Won
+//!   candidate                          each peer
+//!   vote()        ───── "vote" ─────▶  count_vote() ─▶ VoteOutcome::Lost: concedes
+//!                                                   or VoteOutcome::LocalIsBetter: calls vote()
+//!   count_vote()  ◀─── "no-vote" ────  (if it concedes)
+//!     VoteOutcome::Counted
+//!   check()       all active nodes have replied ─▶ Output::Won
 //! ```
 //!
-//! Who speaks the older feature set wins, as the younger understands it; among
-//! equals the one whose process has used more time of its processor, which is the
-//! one that was at work before; then the one whose name sorts first. Who has lost
-//! does not try again for two seconds. A vote that nobody has beaten when the time
-//! is over has won, too.
+//! Candidates are ranked by these criteria, in this order [ELECT-1]:
 //!
-//! The owner keeps what follows from it: when to vote, whether this node may win,
-//! what a winner does. It hands every `vote` and `no-vote` to [`Election::count`],
-//! drains [`Election::poll_output`] after each call, and tells of lost peers
-//! ([`Election::remove`]).
+//! 1. The lower feature set, because newer versions understand older ones, but not the reverse.
+//! 2. More user CPU time, which favours the process that has been doing the work.
+//! 3. The node name that sorts first, ignoring case.
+//!
+//! For two seconds after a loss, a node concedes to every candidate [ELECT-4]. A candidate also
+//! wins if no better one appears before the election timeout [ELECT-3].
+//!
+//! An election does not guarantee a single winner at every moment. The daemon that owns the
+//! [`Election`] must detect a second winner and vote again. It also decides when to vote, whether
+//! the local node is eligible, and what a winner does. It passes every `vote` and `no-vote` to
+//! [`Election::count_vote`], reports lost peers to [`Election::remove_voter`], and drains
+//! [`Election::poll_output`] after each call.
 //!
 //! Sources: `lib/cluster/election.c`, `daemons/controld/controld_election.c` and
 //! `daemons/attrd/attrd_elections.c` of Pacemaker 2.1.5 and 2.1.9, and recordings
-//! of 2.1.5. `docs/spec/election.md` has the rules.
+//! of 2.1.5. The requirements are in `docs/spec/election.md`.
 
 mod ballot;
 #[cfg(test)]
@@ -31,243 +40,286 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::cluster::Peers;
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
-use sansio::edge;
+use sansio::edge::Level;
 use sansio::{Mono, Now};
 
-use ballot::{Ballot, Kind};
+use crate::cluster::Peers;
+use ballot::{Ballot, BallotKind};
 
-/// How long after a loss no election is begun.
-const DAMPENING: Duration = Duration::from_secs(2);
-/// For how long a time of the processor counts after it was last asked for, so
-/// that all comparisons of one round agree.
-const AGE_KEPT: Duration = Duration::from_secs(2);
-/// Over which time victories are counted to notice a storm.
-const STORM: Duration = Duration::from_secs(2);
+/// For this long after a loss, the local node concedes even to weaker candidates [ELECT-4].
+const LOSS_DAMPENING: Duration = Duration::from_secs(2);
+/// A reading of the CPU time is reused until it has not been needed for this long [ELECT-5].
+const CPU_TIME_CACHE_TTL: Duration = Duration::from_secs(2);
+/// The window in which won comparisons are counted to detect an election storm.
+const STORM_WINDOW: Duration = Duration::from_secs(2);
+/// Upstream stores the round in a signed `int`.
+const MAX_ROUND: u32 = i32::MAX.cast_unsigned();
 
-/// How much time of the processor this process has used in user mode: what makes
-/// one candidate older than another. Handed in, as a core cannot ask the system.
+/// Reads the CPU time by which candidates are ranked. The driver provides it, because a core
+/// cannot make system calls.
+#[deprecated = "later:ProcessorTime=CpuTime"]
 pub trait ProcessorTime: Send + Sync {
-    /// Since the process began.
+    /// The CPU time that this process has spent in user mode since it started.
     fn user_time(&self) -> Duration;
 }
 
-/// Who elects what.
+/// The local candidate and the election in which it takes part.
 #[derive(Clone)]
 pub struct Config {
-    /// For the log: `DC`, `attrd`.
+    /// Names the election in log messages: `DC` or `attrd`.
+    #[deprecated = "later:office=election_name"]
     pub office: &'static str,
-    /// This node's name.
+    #[deprecated = "later:name=node_name"]
     pub name: String,
-    /// This node's id in the CIB: its number in decimal.
+    /// The local node's ID in the CIB, which is its Corosync node ID in decimal.
+    #[deprecated = "later:uuid=node_id"]
     pub uuid: String,
-    /// How long a vote waits for answers: 2 min for attributes, `election-timeout`
-    /// (2 min) for the DC.
+    /// How long a candidate waits for replies: 2 min for the attribute writer, and
+    /// `election-timeout` (2 min by default) for the DC.
     pub timeout: Duration,
-    /// What makes one candidate older than another.
+    #[deprecated = "later:age=cpu_time"]
     pub age: Arc<dyn ProcessorTime>,
 }
 
-/// How it stands, by the numbers that attribute managers tell each other as
-/// `attr_writer`.
+/// The local node's state in the election. Attribute managers send the numeric value to each other
+/// as `attr_writer`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum State {
-    /// There was none yet, or a better candidate than the last winner has shown.
+pub enum ElectionState {
+    /// No election has been held, or the local node has outranked a candidate and has not sent its
+    /// own vote yet.
     #[default]
-    Open = 0,
-    /// We have voted for ourselves; not all have answered.
-    Voting = 1,
-    /// Another is better.
+    Idle = 0,
+    /// The local node has voted for itself and is waiting for replies.
+    InProgress = 1,
+    /// The local node has conceded to another candidate.
     Lost = 2,
-    /// We are elected.
     Won = 3,
 }
 
-/// What a vote that came in means.
+/// The effect of a received `vote` or `no-vote`, and what the owner must do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Verdict=VoteOutcome"]
 pub enum Verdict {
-    /// We are the better candidate: the owner is to call [`Election::vote`].
+    /// The local node outranks the sender. The owner must call [`Election::vote`].
+    #[deprecated = "later:Better=LocalIsBetter"]
     Better,
-    /// The sender is, and has been told.
+    /// The local node has conceded, and a `no-vote` to the sender is queued.
     Lost,
-    /// It is an answer to our vote: the owner is to call [`Election::check`].
+    /// A reply to the local node's vote was recorded. The owner must call [`Election::check`].
     Counted,
-    /// It changes nothing: answers to an earlier round, strangers, nonsense.
+    /// The message is invalid, belongs to another round, or comes from an inactive node.
+    #[deprecated = "later:Nothing=Ignored"]
     Nothing,
 }
 
-/// What it wants done.
+/// An action for the owner to perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Send a message to the daemons of our kind, addressed to `Kind::CRMD`
-    /// whoever they are.
+    /// Send a message to the owner's process group. It must be addressed to `DaemonType::CRMD`,
+    /// even among attribute managers.
     Send {
-        /// To this node; to all if there is none.
+        /// The recipient's node name, or `None` for a broadcast.
         to: Option<String>,
-        /// The message.
         text: String,
     },
-    /// We are elected.
+    /// The local node has won the election.
     Won,
-    /// Say something to the administrator.
     Log {
-        /// How important it is.
-        level: edge::Level,
-        /// What.
+        level: Level,
         text: String,
     },
 }
 
-/// An election. See the crate's header.
+/// One node's part in an election.
 pub struct Election {
     config: Config,
-    state: State,
+    state: ElectionState,
+    /// Numbers the local node's votes, so that a reply to an earlier one can be ignored.
     round: u32,
-    /// Who has answered our vote, in lower case.
-    answered: BTreeSet<String>,
-    timeout: Option<Mono>,
+    /// The lowercase names of the nodes that have replied in this round.
+    replied: BTreeSet<String>,
+    /// When the local node wins without further replies.
+    deadline: Option<Mono>,
     last_loss: Option<Mono>,
-    age: Option<(Duration, Mono)>,
-    storm: Storm,
-    messages: u32,
+    cached_cpu_time: Option<CachedCpuTime>,
+    storm: StormWindow,
+    /// Makes the `reference` of each message unique.
+    messages_sent: u32,
     out: VecDeque<Output>,
 }
 
-/// Victories in a row; each makes another election.
+#[derive(Clone, Copy, Debug)]
+struct CachedCpuTime {
+    value: Duration,
+    expires: Mono,
+}
+
+/// Counts the comparisons that the local node has won. Each of them starts another round.
 #[derive(Clone, Copy, Debug, Default)]
-struct Storm {
+struct StormWindow {
     wins: usize,
-    until: Mono,
+    ends: Mono,
+}
+
+/// How the local node ranks against another candidate.
+#[derive(Clone, Copy, Debug)]
+struct Comparison {
+    local_is_better: bool,
+    /// The deciding criterion, for the log.
+    reason: &'static str,
 }
 
 impl Election {
-    /// Nobody has voted.
     pub fn new(config: Config) -> Self {
         Self {
             config,
-            state: State::Open,
+            state: ElectionState::Idle,
             round: 0,
-            answered: BTreeSet::new(),
-            timeout: None,
+            replied: BTreeSet::new(),
+            deadline: None,
             last_loss: None,
-            age: None,
-            storm: Storm::default(),
-            messages: 0,
+            cached_cpu_time: None,
+            storm: StormWindow::default(),
+            messages_sent: 0,
             out: VecDeque::new(),
         }
     }
 
-    /// How it stands.
-    pub fn state(&self) -> State {
+    pub fn state(&self) -> ElectionState {
         self.state
     }
 
-    /// How long votes wait for answers from now on.
+    /// Sets the timeout of later rounds. A round in progress keeps its deadline.
     pub fn set_timeout(&mut self, timeout: Duration) {
         self.config.timeout = timeout;
     }
 
-    /// Votes for this node, which asks all others; nothing while it is not active
-    /// itself. `level` is the feature set that this node speaks.
-    pub fn vote(&mut self, now: Now, peers: &Peers, level: FeatureSet) {
+    /// Starts a new round by broadcasting a vote for the local node, whose feature set is
+    /// `feature_set`. Does nothing unless the local node is an active peer.
+    pub fn vote(&mut self, now: Now, peers: &Peers, feature_set: FeatureSet) {
         if !is_active(peers, &self.config.name) {
             let text = format!("Cannot vote in {} yet: not connected to the cluster", self.label());
-            return self.log(edge::Level::Debug, text);
+            return self.log(Level::Debug, text);
         }
         self.reset();
-        self.state = State::Voting;
-        self.round = self.round.wrapping_add(1) & i32::MAX.cast_unsigned();
-        let age = self.age(now);
+        self.state = ElectionState::InProgress;
+        self.round = self.round.wrapping_add(1) & MAX_ROUND;
         let ballot = Ballot {
-            kind: Kind::Vote { age },
+            kind: BallotKind::Vote { cpu_time: self.cpu_time(now) },
             owner: self.config.uuid.clone(),
             round: self.round,
-            level,
+            feature_set,
         };
-        self.send(now, None, &ballot, level);
-        self.timeout = Some(now.mono + self.config.timeout);
-        self.log(edge::Level::Debug, format!("Started {} round {}", self.label(), self.round));
+        self.send(now, None, &ballot);
+        self.deadline = Some(now.mono + self.config.timeout);
+        self.log(Level::Debug, format!("Started {} round {}", self.label(), self.round));
     }
 
-    /// Judges a vote or an answer to one, which `from` has sent. Without `may_win`
-    /// every other candidate is better: a node that is starting or leaving.
+    /// Handles a `vote` or `no-vote` from the node `from`. `is_eligible` is false while the local
+    /// daemon is starting or shutting down, and the local node then concedes to every sender.
+    #[deprecated = "later:count=count_vote"]
     pub fn count(
         &mut self,
         now: Now,
         peers: &Peers,
-        level: FeatureSet,
+        feature_set: FeatureSet,
         from: &str,
         message: NodeRef<'_>,
-        may_win: bool,
+        is_eligible: bool,
     ) -> Verdict {
-        let ballot = match Ballot::read(message) {
+        self.assert_invariants();
+        let ballot = match Ballot::parse(message) {
             Ok(ballot) => ballot,
-            Err(why) => {
-                let text = format!("Ignoring invalid {} message from {from}: {why}", self.label());
-                self.log(edge::Level::Warning, text);
+            Err(error) => {
+                let label = self.label();
+                let text = format!("Ignoring invalid {label} message from {from}: {error}");
+                self.log(Level::Warning, text);
                 return Verdict::Nothing;
             }
         };
-        let ours = ballot.owner == self.config.uuid;
-        if may_win && is_active(peers, &self.config.name) {
-            if ours && ballot.round != self.round {
-                return Verdict::Nothing;
-            }
-            if !is_active(peers, from) {
-                let text = format!(
-                    "Ignoring {} vote from {from}: the node is not an active cluster member",
-                    self.label()
-                );
-                self.log(edge::Level::Warning, text);
-                return Verdict::Nothing;
-            }
-            let own_vote = from.eq_ignore_ascii_case(&self.config.name);
-            if own_vote || ballot.kind == Kind::NoVote {
-                return self.answer(from, &ballot, ours);
-            }
-        }
-        self.judge(now, peers, level, from, &ballot, may_win)
+        let comparison = if !is_eligible {
+            Comparison { local_is_better: false, reason: "Not eligible" }
+        } else if !is_active(peers, &self.config.name) {
+            Comparison { local_is_better: false, reason: "We are not part of the cluster" }
+        } else if ballot.owner == self.config.uuid && ballot.round != self.round {
+            // [ELECT-3] A peer that conceded in an earlier round may have become a candidate since.
+            return Verdict::Nothing;
+        } else if !is_active(peers, from) {
+            let text = format!(
+                "Ignoring {} vote from {from}: the node is not an active cluster member",
+                self.label()
+            );
+            self.log(Level::Warning, text);
+            return Verdict::Nothing;
+        } else if let BallotKind::Vote { cpu_time } = ballot.kind
+            && !from.eq_ignore_ascii_case(&self.config.name)
+        {
+            self.compare(now, feature_set, from, ballot.feature_set, cpu_time)
+        } else {
+            return self.record_reply(from, &ballot);
+        };
+        self.contest_or_concede(now, peers, feature_set, from, &ballot, comparison)
     }
 
-    /// An answer to our vote; our own vote, which comes back to us, is one.
-    fn answer(&mut self, from: &str, ballot: &Ballot, ours: bool) -> Verdict {
-        if !ours {
+    /// Records a reply to the local node's vote. CPG also delivers that vote to its sender, where
+    /// it counts as the local node's reply.
+    fn record_reply(&mut self, from: &str, ballot: &Ballot) -> Verdict {
+        if ballot.owner != self.config.uuid {
             let text = format!(
                 "Cannot count {} round {} answer from {from}: it is for node {}",
                 self.label(),
                 ballot.round,
                 ballot.owner
             );
-            self.log(edge::Level::Warning, text);
+            self.log(Level::Warning, text);
             return Verdict::Nothing;
         }
-        if self.state != State::Voting {
-            // We have lost to somebody already.
+        if self.state != ElectionState::InProgress {
+            // The round is over, usually because the local node has lost in the meantime.
             return Verdict::Nothing;
         }
-        self.answered.insert(from.to_ascii_lowercase());
+        debug_assert_eq!(ballot.round, self.round, "the caller drops replies to other rounds");
+        self.replied.insert(from.to_ascii_lowercase());
         Verdict::Counted
     }
 
-    fn judge(
+    /// [ELECT-1] Ranks the local node against a peer. Both nodes must reach opposite results.
+    fn compare(
+        &mut self,
+        now: Now,
+        local_feature_set: FeatureSet,
+        peer_name: &str,
+        peer_feature_set: FeatureSet,
+        peer_cpu_time: Duration,
+    ) -> Comparison {
+        if local_feature_set != peer_feature_set {
+            let local_is_better = local_feature_set < peer_feature_set;
+            return Comparison { local_is_better, reason: "Version" };
+        }
+        let local_cpu_time = self.cpu_time(now);
+        if local_cpu_time != peer_cpu_time {
+            // Upstream calls the CPU time "uptime".
+            let local_is_better = local_cpu_time > peer_cpu_time;
+            return Comparison { local_is_better, reason: "Uptime" };
+        }
+        let local_name = self.config.name.to_ascii_lowercase();
+        let local_is_better = local_name <= peer_name.to_ascii_lowercase();
+        Comparison { local_is_better, reason: "Host name" }
+    }
+
+    /// [ELECT-2] Acts on a comparison. Either result ends the local node's current round or term.
+    fn contest_or_concede(
         &mut self,
         now: Now,
         peers: &Peers,
-        level: FeatureSet,
+        feature_set: FeatureSet,
         from: &str,
         ballot: &Ballot,
-        may_win: bool,
+        Comparison { local_is_better, reason }: Comparison,
     ) -> Verdict {
-        let (better, reason) = if !may_win {
-            (false, "Not eligible")
-        } else if !is_active(peers, &self.config.name) {
-            (false, "We are not part of the cluster")
-        } else {
-            self.compare(now, level, from, ballot)
-        };
-        let text = |outcome: &str| {
+        let describe = |outcome: &str| {
             format!(
                 "{} round {} (owner node ID {}) {outcome}: vote from {from} ({reason})",
                 self.label(),
@@ -275,149 +327,145 @@ impl Election {
                 ballot.owner
             )
         };
-        let rested = self.last_loss.is_none_or(|loss| now.mono - loss > DAMPENING);
-        if better && rested {
-            self.log(edge::Level::Info, text("pass"));
-            self.watch_storm(now, peers);
+        // [ELECT-4] The node that beat the local one also outranks every weaker candidate, so
+        // contesting those would only cause more rounds.
+        let is_dampened = self.last_loss.is_some_and(|loss| now.mono - loss <= LOSS_DAMPENING);
+        if local_is_better && !is_dampened {
+            self.log(Level::Info, describe("pass"));
+            self.detect_storm(now, peers);
             self.last_loss = None;
-            self.timeout = None;
-            self.state = State::Open;
+            self.deadline = None;
+            self.state = ElectionState::Idle;
             return Verdict::Better;
         }
-        let outcome = if better { "lost (dampened after a recent loss)" } else { "lost" };
-        self.log(edge::Level::Info, text(outcome));
+        let outcome = if local_is_better { "lost (dampened after a recent loss)" } else { "lost" };
+        self.log(Level::Info, describe(outcome));
         self.last_loss = Some(now.mono);
         self.reset();
-        self.state = State::Lost;
-        let consent = Ballot {
-            kind: Kind::NoVote,
+        self.state = ElectionState::Lost;
+        let concession = Ballot {
+            kind: BallotKind::NoVote,
             owner: ballot.owner.clone(),
             round: ballot.round,
-            level: ballot.level,
+            feature_set,
         };
-        self.send(now, Some(from), &consent, level);
+        self.send(now, Some(from), &concession);
         Verdict::Lost
     }
 
-    /// Whether we are the better candidate, and by what.
-    fn compare(
-        &mut self,
-        now: Now,
-        level: FeatureSet,
-        from: &str,
-        ballot: &Ballot,
-    ) -> (bool, &'static str) {
-        let theirs = match ballot.kind {
-            Kind::Vote { age } => age,
-            Kind::NoVote => Duration::ZERO,
-        };
-        if ballot.level != level {
-            return (ballot.level > level, "Version");
-        }
-        let ours = self.age(now);
-        if ours != theirs {
-            return (ours > theirs, "Uptime");
-        }
-        let (own, other) = (self.config.name.to_ascii_lowercase(), from.to_ascii_lowercase());
-        (own <= other, "Host name")
-    }
-
-    /// Ends the election if all that are active have answered our vote. Owners who
-    /// do not call it win when the time is over.
+    /// [ELECT-3] Declares the local node the winner if all active nodes have replied to its vote.
+    /// Without this call, a candidate wins only when the election times out.
     pub fn check(&mut self, peers: &Peers) {
-        if self.state != State::Voting || self.answered.is_empty() {
+        self.assert_invariants();
+        if self.state != ElectionState::InProgress || self.replied.is_empty() {
             return;
         }
-        let (answered, active) = (self.answered.len(), peers.active());
-        if answered < active {
-            let text = format!(
-                "{} still waiting on {} of {active} votes",
-                self.label(),
-                active - answered
-            );
-            return self.log(edge::Level::Debug, text);
+        // Counting is enough, because only active nodes are recorded and the owner removes those
+        // that leave.
+        let (replied, active) = (self.replied.len(), peers.active());
+        if replied < active {
+            let missing = active - replied;
+            let text = format!("{} still waiting on {missing} of {active} votes", self.label());
+            return self.log(Level::Debug, text);
         }
-        if answered > active {
-            let names: Vec<&str> = self.answered.iter().map(String::as_str).collect();
+        if replied > active {
+            let names: Vec<&str> = self.replied.iter().map(String::as_str).collect();
             let text = format!(
                 "Received too many votes in {}: {} for {active} active nodes",
                 self.label(),
                 names.join(" ")
             );
-            self.log(edge::Level::Warning, text);
+            self.log(Level::Warning, text);
         }
-        self.log(edge::Level::Info, format!("{} won by local node", self.label()));
+        self.log(Level::Info, format!("{} won by local node", self.label()));
         self.win();
     }
 
     fn win(&mut self) {
+        debug_assert_eq!(self.state, ElectionState::InProgress, "only a candidate can win");
         self.reset();
-        self.state = State::Won;
+        self.state = ElectionState::Won;
         self.out.push_back(Output::Won);
     }
 
-    /// Forgets votes and the time that they have; how it stands remains.
+    /// Discards the replies and the deadline of the current round. The state does not change.
     pub fn reset(&mut self) {
-        self.timeout = None;
-        self.answered.clear();
+        self.deadline = None;
+        self.replied.clear();
     }
 
-    /// The election ends only when all have answered.
+    /// Cancels the deadline, so that the current round can be won only through replies.
     pub fn stop_timeout(&mut self) {
-        self.timeout = None;
+        self.deadline = None;
     }
 
-    /// A peer is not active any more: its answer does not count. The owner may want
-    /// to [`Election::check`], as it may have been the last that was awaited.
+    /// Discards the reply of a peer that is no longer active. The owner should then call
+    /// [`Election::check`], because this peer's reply may have been the last one missing.
+    #[deprecated = "later:remove=remove_voter"]
     pub fn remove(&mut self, name: &str) {
-        self.answered.remove(&name.to_ascii_lowercase());
+        self.replied.remove(&name.to_ascii_lowercase());
     }
 
-    /// Whoever has won is gone: a loss to it shall not keep this node from voting,
-    /// or there would be no winner at all.
+    /// [ELECT-4] Call this when the winner has left. Otherwise all remaining nodes could concede
+    /// to each other because of their loss to it, and none would win.
     pub fn clear_dampening(&mut self) {
         self.last_loss = None;
     }
 
-    /// When [`Election::handle_timeout`] wants to be called.
+    /// When [`Election::handle_timeout`] must be called next.
     pub fn poll_timeout(&self) -> Option<Mono> {
-        self.timeout
+        self.deadline
     }
 
-    /// Ends the election if its time is over: nobody was better.
+    /// [ELECT-3] Declares the local node the winner if its deadline has passed. A better candidate
+    /// would have cancelled the deadline.
     pub fn handle_timeout(&mut self, now: Now) {
-        if self.timeout.is_some_and(|at| at <= now.mono) {
+        self.assert_invariants();
+        if self.deadline.is_some_and(|deadline| deadline <= now.mono) {
             let text = format!("{} timed out, declaring local node as winner", self.label());
-            self.log(edge::Level::Info, text);
+            self.log(Level::Info, text);
             self.win();
         }
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
 
-    fn send(&mut self, now: Now, to: Option<&str>, ballot: &Ballot, level: FeatureSet) {
-        self.messages = self.messages.wrapping_add(1);
-        let text = ballot.to_text(to, now.wall, self.messages, level);
+    fn assert_invariants(&self) {
+        debug_assert!(
+            self.deadline.is_none() || self.state == ElectionState::InProgress,
+            "only a candidate can win by timeout"
+        );
+        let is_decided = matches!(self.state, ElectionState::Won | ElectionState::Lost);
+        debug_assert!(!is_decided || self.replied.is_empty(), "a result discards the replies");
+    }
+
+    fn send(&mut self, now: Now, to: Option<&str>, ballot: &Ballot) {
+        self.messages_sent = self.messages_sent.wrapping_add(1);
+        let text = ballot.to_xml(to, now.wall, self.messages_sent);
         self.out.push_back(Output::Send { to: to.map(str::to_owned), text });
     }
 
-    fn age(&mut self, now: Now) -> Duration {
-        let kept = self.age.filter(|(_, until)| *until >= now.mono);
-        let age = kept.map_or_else(|| self.config.age.user_time(), |(age, _)| age);
-        // What is sent has whole microseconds.
-        let age = Duration::new(age.as_secs(), age.subsec_micros() * 1000);
-        self.age = Some((age, now.mono + AGE_KEPT));
-        age
+    /// [ELECT-5] The local CPU time, frozen while an election is going on. If it grew between
+    /// comparisons, two nodes with similar values could outrank each other indefinitely.
+    fn cpu_time(&mut self, now: Now) -> Duration {
+        let cached = self.cached_cpu_time.filter(|cached| cached.expires >= now.mono);
+        let value = cached.map_or_else(|| self.config.age.user_time(), |cached| cached.value);
+        // Votes carry whole microseconds, and both nodes must compare the same values.
+        let value = Duration::new(value.as_secs(), value.subsec_micros() * 1000);
+        let expires = now.mono + CPU_TIME_CACHE_TTL;
+        self.cached_cpu_time = Some(CachedCpuTime { value, expires });
+        value
     }
 
-    /// If each node had to vote down each other there would be n * (n - 1)
-    /// elections; more are a sign that nodes disagree about who is there.
-    fn watch_storm(&mut self, now: Now, peers: &Peers) {
-        if self.storm.until < now.mono {
-            self.storm = Storm { wins: 0, until: now.mono + STORM };
+    /// Logs a warning if the local node outranks candidates unusually often. There are
+    /// n * (n - 1) rounds if every node has to outvote every other. More than that suggests that
+    /// the nodes disagree about the membership.
+    fn detect_storm(&mut self, now: Now, peers: &Peers) {
+        let new_window = StormWindow { wins: 0, ends: now.mono + STORM_WINDOW };
+        if self.storm.ends < now.mono {
+            self.storm = new_window;
             return;
         }
         self.storm.wins += 1;
@@ -427,10 +475,10 @@ impl Election {
                 "{} election storm detected: {} wins in {} seconds",
                 self.label(),
                 self.storm.wins,
-                STORM.as_secs()
+                STORM_WINDOW.as_secs()
             );
-            self.log(edge::Level::Warning, text);
-            self.storm = Storm { wins: 0, until: now.mono + STORM };
+            self.log(Level::Warning, text);
+            self.storm = new_window;
         }
     }
 
@@ -438,12 +486,13 @@ impl Election {
         format!("election-{}", self.config.office)
     }
 
-    fn log(&mut self, level: edge::Level, text: String) {
+    fn log(&mut self, level: Level, text: String) {
         self.out.push_back(Output::Log { level, text });
     }
 }
 
+/// Whether the named node is a cluster member whose daemon is in the process group.
 fn is_active(peers: &Peers, name: &str) -> bool {
-    let is = |own: &str| own.eq_ignore_ascii_case(name);
-    peers.iter().any(|(_, peer)| peer.is_active() && peer.name.as_deref().is_some_and(is))
+    let matches = |other: &str| other.eq_ignore_ascii_case(name);
+    peers.iter().any(|(_, peer)| peer.is_active() && peer.name.as_deref().is_some_and(matches))
 }

@@ -1,14 +1,16 @@
+//! Ranking, dampening, timeouts and invalid messages, with one or several simulated nodes.
+
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::cluster::{Processes, State as Membership};
+use crate::cluster::{MembershipState, Processes};
 use ha_xml::Document;
 use sansio::Wall;
 
 use super::*;
 
-struct Age(AtomicU64);
+struct FixedCpuTime(AtomicU64);
 
-impl ProcessorTime for Age {
+impl ProcessorTime for FixedCpuTime {
     fn user_time(&self) -> Duration {
         Duration::from_micros(self.0.load(Ordering::Relaxed))
     }
@@ -28,7 +30,7 @@ fn peers(active: &[u32]) -> Peers {
     let mut peers = Peers::new(false);
     for node in active {
         let key = peers.get(*node, Some(&format!("n{node}")));
-        peers.set_state(at(0), key, Membership::Member, 1);
+        peers.set_state(at(0), key, MembershipState::Member, 1);
         peers.set_processes(at(0), key, Processes::CPG, true);
     }
     peers
@@ -40,11 +42,11 @@ fn election(node: u32, age_us: u64) -> Election {
         name: format!("n{node}"),
         uuid: node.to_string(),
         timeout: Duration::from_secs(60),
-        age: Arc::new(Age(AtomicU64::new(age_us))),
+        age: Arc::new(FixedCpuTime(AtomicU64::new(age_us))),
     })
 }
 
-/// What is to be sent, logs left out; `WON` among them.
+/// Drains the outputs and returns the messages to send. A win appears as the text `WON`.
 fn sent(election: &mut Election) -> Vec<(Option<String>, String)> {
     let outputs = std::iter::from_fn(|| election.poll_output());
     outputs
@@ -56,20 +58,20 @@ fn sent(election: &mut Election) -> Vec<(Option<String>, String)> {
         .collect()
 }
 
-/// All nodes hear all messages until nobody says any more; who has won at last.
-fn settle(nodes: &mut [(u32, Election)], now: Now) -> Vec<u32> {
+/// Delivers messages until no node sends any more, and returns the nodes that end up as winners.
+fn run_to_completion(nodes: &mut [(u32, Election)], now: Now) -> Vec<u32> {
     let names: Vec<u32> = nodes.iter().map(|(node, _)| *node).collect();
     let peers = peers(&names);
     let mut won = std::collections::BTreeSet::new();
     for _ in 0..100 {
-        let mut said = Vec::new();
+        let mut in_flight = Vec::new();
         for (node, election) in nodes.iter_mut() {
-            said.extend(sent(election).into_iter().map(|(to, text)| (*node, to, text)));
+            in_flight.extend(sent(election).into_iter().map(|(to, text)| (*node, to, text)));
         }
-        if said.is_empty() {
+        if in_flight.is_empty() {
             break;
         }
-        for (from, to, text) in said {
+        for (from, to, text) in in_flight {
             if text == "WON" {
                 won.insert(from);
                 continue;
@@ -92,7 +94,7 @@ fn settle(nodes: &mut [(u32, Election)], now: Now) -> Vec<u32> {
         }
     }
     won.into_iter()
-        .filter(|node| nodes.iter().any(|(n, e)| n == node && e.state() == State::Won))
+        .filter(|node| nodes.iter().any(|(n, e)| n == node && e.state() == ElectionState::Won))
         .collect()
 }
 
@@ -106,17 +108,20 @@ fn a_vote_is_the_controllers_request() {
     election.vote(at(0), &peers(&[1, 2]), LEVEL);
     let text = r#"<create_request_adv origin="election" t="crmd" version="3.16.1" subt="request" reference="vote-crmd-1700000000-1" crm_task="vote" crm_sys_to="crmd" crm_sys_from="crmd" election-owner="2" election-id="1" election-age-sec="1" election-age-nano-sec="234567"/>"#;
     assert_eq!(sent(&mut election), [(None, text.to_string())]);
-    assert_eq!((election.state(), election.poll_timeout()), (State::Voting, Some(at(60_000).mono)));
+    assert_eq!(
+        (election.state(), election.poll_timeout()),
+        (ElectionState::InProgress, Some(at(60_000).mono))
+    );
 }
 
 #[test]
 fn the_oldest_wins_then_the_first_name() {
     let mut nodes = [(1, election(1, 5)), (2, election(2, 900_000)), (3, election(3, 5))];
     nodes[0].1.vote(at(0), &peers(&[1, 2, 3]), LEVEL);
-    assert_eq!(settle(&mut nodes, at(0)), [2]);
+    assert_eq!(run_to_completion(&mut nodes, at(0)), [2]);
     let mut nodes = [(1, election(1, 5)), (2, election(2, 5)), (3, election(3, 5))];
     nodes[2].1.vote(at(0), &peers(&[1, 2, 3]), LEVEL);
-    assert_eq!(settle(&mut nodes, at(0)), [1]);
+    assert_eq!(run_to_completion(&mut nodes, at(0)), [1]);
 }
 
 #[test]
@@ -126,7 +131,7 @@ fn all_vote_at_once_and_one_wins() {
     for (_, election) in &mut nodes {
         election.vote(at(0), &peers, LEVEL);
     }
-    assert_eq!(settle(&mut nodes, at(0)), [5]);
+    assert_eq!(run_to_completion(&mut nodes, at(0)), [5]);
 }
 
 #[test]
@@ -137,15 +142,15 @@ fn who_speaks_the_older_feature_set_wins() {
             r#"<x crm_task="vote" version="{version}" election-owner="2" election-id="1" election-age-sec="9" election-age-nano-sec="0"/>"#
         ))
     };
-    for (theirs, verdict) in
+    for (peer_version, verdict) in
         [("3.16.1", Verdict::Better), ("3.1.0", Verdict::Lost), ("3.19.6", Verdict::Better)]
     {
         let mut election = election(1, 10_000_000);
-        let vote = vote(theirs);
+        let vote = vote(peer_version);
         assert_eq!(
             election.count(at(0), &peers, LEVEL, "n2", vote.root(), true),
             verdict,
-            "{theirs}"
+            "{peer_version}"
         );
     }
     let mut election = election(1, 1);
@@ -219,10 +224,10 @@ fn answers_count_once_for_this_round_and_from_members() {
     assert_eq!(count("N2", answer(1, 2)), Verdict::Counted);
     assert_eq!(count("n3", answer(1, 2)), Verdict::Counted);
     election.check(&members);
-    assert_eq!(election.state(), State::Voting);
-    // The last that was awaited is gone.
+    assert_eq!(election.state(), ElectionState::InProgress);
+    // The node whose reply was missing has left.
     election.check(&peers(&[1, 2]));
-    assert_eq!(election.state(), State::Won);
+    assert_eq!(election.state(), ElectionState::Won);
     let outputs: Vec<_> = sent(&mut election);
     assert_eq!(outputs.last(), Some(&(None, "WON".to_string())));
 }
@@ -233,9 +238,9 @@ fn silence_is_consent_in_the_end() {
     let mut election = election(1, 1);
     election.vote(at(0), &members, LEVEL);
     election.handle_timeout(at(59_000));
-    assert_eq!(election.state(), State::Voting);
+    assert_eq!(election.state(), ElectionState::InProgress);
     election.handle_timeout(at(60_000));
-    assert_eq!((election.state(), election.poll_timeout()), (State::Won, None));
+    assert_eq!((election.state(), election.poll_timeout()), (ElectionState::Won, None));
 }
 
 #[test]
@@ -259,12 +264,12 @@ fn nonsense_changes_nothing() {
             "{text}"
         );
     }
-    assert_eq!(election.state(), State::Voting);
+    assert_eq!(election.state(), ElectionState::InProgress);
 }
 
 #[test]
 fn who_is_not_in_the_cluster_does_not_vote() {
     let mut election = election(1, 1);
     election.vote(at(0), &peers(&[2]), LEVEL);
-    assert_eq!((election.state(), sent(&mut election)), (State::Open, vec![]));
+    assert_eq!((election.state(), sent(&mut election)), (ElectionState::Idle, vec![]));
 }

@@ -1,27 +1,26 @@
-//! Acknowledgements: what a client that waits gets where there is nothing else
-//! to say.
+//! The acknowledgement that a client receives if its request has no other response [IPC-3].
 
 use pcmk_types::codes::ExitCode;
 
 use crate::ipc::codec::Flags;
 
-/// The text of an acknowledgement, if the request's flags ask for a response.
-/// `tag` is `ack` or the service's own element, `by` names who acknowledges,
-/// `protocol` the service's version of its protocol.
+/// Builds an acknowledgement, or returns `None` if the request's flags do not ask for a response.
+/// `tag` is `ack` or an element specific to the service, `function` names the acknowledging code,
+/// and `protocol` is the service's protocol version.
 pub fn acknowledgement(
     flags: Flags,
     tag: &str,
-    by: &str,
+    function: &str,
     protocol: Option<&str>,
     status: ExitCode,
 ) -> Option<String> {
-    if !flags.has(Flags::CLIENT_RESPONSE) {
+    if !flags.contains(Flags::CLIENT_RESPONSE) {
         return None;
     }
     let protocol = protocol.map(|version| format!(" ipc-protocol-version=\"{version}\""));
     let protocol = protocol.unwrap_or_default();
-    // The reference names the line of its source as well; tools do not look.
-    Some(format!("<{tag} function=\"{by}\" line=\"0\" status=\"{}\"{protocol}/>", status.0))
+    // Upstream puts a source line number in `line`. No client reads it.
+    Some(format!("<{tag} function=\"{function}\" line=\"0\" status=\"{}\"{protocol}/>", status.0))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! A server's clients: who they are, and what they may.
+//! The table of an IPC server's clients, with their identities and privileges.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,40 +7,38 @@ use sansio::{Rng, mutant};
 
 use crate::ipc::codec::{Codec, Flags, IpcError, Text, uncompressed};
 
-/// What the machine knows of users; handed in, as a core cannot look it up.
+/// The system's user database. The driver provides it, because a core cannot make system calls.
 pub trait Users {
-    /// The name of a user.
     fn name(&self, uid: u32) -> Option<String>;
 
-    /// The groups that list a user, for the access control lists of the CIB.
+    /// The groups that list a user as a member, for the CIB's ACLs.
     fn groups(&self, _user: &str) -> Vec<String> {
         Vec::new()
     }
 }
 
-/// A client.
+/// A connected IPC client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Client {
-    /// Its connection.
     pub conn: Conn,
-    /// The service that it asked for.
+    /// The IPC service that it connected to.
     pub service: String,
-    /// Its id, unique on this node: a UUID.
+    /// A UUID that is unique on this node.
     pub id: String,
-    /// The name it gives itself, once it has; no more than that.
+    /// The name that the client has given itself. It is not authenticated.
     pub name: Option<String>,
-    /// Its user's name, or one that no rule will ever name.
+    /// The name of its user, or `#unprivileged` if the user has none. No ACL can match that name.
     pub user: String,
-    /// As the kernel says.
+    /// The credentials reported by the kernel.
     pub peer: Credentials,
-    /// It is user 0 or the cluster's own.
+    /// Whether it runs as root or as the cluster user.
     pub privileged: bool,
-    /// It hands requests of others on: all that it gets are events.
+    /// Whether it relays requests for other clients. It then receives its responses as events.
     pub proxied: bool,
 }
 
 impl Client {
-    /// For logs: its name or its id.
+    /// Its name or else its ID, for log messages.
     pub fn label(&self) -> &str {
         self.name.as_deref().unwrap_or(&self.id)
     }
@@ -50,23 +48,24 @@ impl Client {
 #[derive(Clone, Debug)]
 pub struct Clients {
     codec: Codec,
-    /// The cluster's own user.
+    /// The user ID of `hacluster`, if that user exists.
     cluster_uid: Option<u32>,
     clients: BTreeMap<Conn, Client>,
     /// The clients that accept multipart messages.
     multipart: BTreeSet<Conn>,
     ids: Rng,
-    events: i32,
+    /// The ID of the last event that was sent.
+    last_event_id: i32,
 }
 
 impl Clients {
-    /// Nobody is connected. `seed` makes the ids, which grant nothing.
+    /// `seed` is used to generate client IDs. These grant no rights, so they need not be secret.
     pub fn new(codec: Codec, cluster_uid: Option<u32>, seed: u64) -> Self {
         let (clients, multipart) = (BTreeMap::new(), BTreeSet::new());
-        Self { codec, cluster_uid, clients, multipart, ids: Rng::new(seed), events: 0 }
+        Self { codec, cluster_uid, clients, multipart, ids: Rng::new(seed), last_event_id: 0 }
     }
 
-    /// A client has connected.
+    /// Registers a client that has connected.
     pub fn accepted(
         &mut self,
         conn: Conn,
@@ -87,49 +86,47 @@ impl Clients {
         self.clients.entry(conn).insert_entry(client).into_mut()
     }
 
-    /// [IPC-1] Group members may connect, but are not privileged by that.
+    /// [IPC-1] Only root and the cluster user are privileged. Members of the cluster group may
+    /// connect, but gain no privileges from that.
     fn is_privileged(&self, uid: u32) -> bool {
-        let anybody = mutant::active("IPC-1/remove");
-        let unknown = self.cluster_uid.is_none() && mutant::active("IPC-1/weaken");
-        uid == 0 || Some(uid) == self.cluster_uid || anybody || unknown
+        let trusts_all = mutant::active("IPC-1/remove");
+        let trusts_unknown = self.cluster_uid.is_none() && mutant::active("IPC-1/weaken");
+        uid == 0 || Some(uid) == self.cluster_uid || trusts_all || trusts_unknown
     }
 
-    /// A client has gone.
     pub fn closed(&mut self, conn: Conn) -> Option<Client> {
         self.multipart.remove(&conn);
         self.clients.remove(&conn)
     }
 
-    /// The client of a connection.
     pub fn get(&self, conn: Conn) -> Option<&Client> {
         self.clients.get(&conn)
     }
 
-    /// The client with an id.
     pub fn by_id(&self, id: &str) -> Option<&Client> {
         self.clients.values().find(|client| client.id == id)
     }
 
-    /// All, in the order in which they connected.
+    /// All clients, in the order in which they connected.
     pub fn iter(&self) -> impl Iterator<Item = &Client> {
         self.clients.values()
     }
 
-    /// A client has said its name.
+    /// Records the name that a client has given itself.
     pub fn set_name(&mut self, conn: Conn, name: &str) {
         if let Some(client) = self.clients.get_mut(&conn) {
             client.name = Some(name.to_string());
         }
     }
 
-    /// Reads a request.
+    /// Decodes a request, and records whether the client is a proxy and accepts multipart messages.
     ///
     /// # Errors
-    /// As [`Codec::read`].
+    /// The same as [`Codec::read`].
     pub fn request(&mut self, conn: Conn, frame: &Frame) -> Result<Text, IpcError> {
         let text = self.codec.read(frame)?;
         if let Some(client) = self.clients.get_mut(&conn) {
-            client.proxied |= text.flags.has(Flags::PROXIED);
+            client.proxied |= text.flags.contains(Flags::PROXIED);
             if crate::ipc::parts::is_marked(frame) {
                 self.multipart.insert(conn);
             }
@@ -137,11 +134,10 @@ impl Clients {
         Ok(text)
     }
 
-    /// The frame that answers the request `id`; to one that hands requests on
-    /// it is an event.
+    /// Encodes the response to request `id`. For a proxy, the response is an event [IPC-3].
     ///
     /// # Errors
-    /// [`IpcError::TooLong`]: the client is to be told so.
+    /// The response is too large, which the caller must report to the client.
     pub fn response(
         &mut self,
         conn: Conn,
@@ -150,7 +146,7 @@ impl Clients {
         text: &[u8],
     ) -> Result<Frame, IpcError> {
         if self.get(conn).is_some_and(|client| client.proxied) {
-            return self.event(flags.with(Flags::PROXIED_RESPONSE), text);
+            return self.event(flags | Flags::PROXIED_RESPONSE, text);
         }
         if self.multipart.contains(&conn) {
             return uncompressed(Channel::Response, id, flags, text);
@@ -158,22 +154,23 @@ impl Clients {
         self.codec.response(id, flags, text)
     }
 
-    /// The frame of an event, for any number of clients.
+    /// Encodes an event, which may be sent to any number of clients. It is left uncompressed if all
+    /// clients accept multipart messages, or if some do and it does not fit the buffer otherwise.
     ///
     /// # Errors
-    /// [`IpcError::TooLong`].
+    /// The event is too large.
     pub fn event(&mut self, flags: Flags, text: &[u8]) -> Result<Frame, IpcError> {
-        self.events = self.events.checked_add(1).unwrap_or(1);
-        let whole =
-            || uncompressed(Channel::Event, self.events, flags.with(Flags::SERVER_EVENT), text);
+        self.last_event_id = self.last_event_id.checked_add(1).unwrap_or(1);
+        let plain =
+            || uncompressed(Channel::Event, self.last_event_id, flags | Flags::SERVER_EVENT, text);
         match self.multipart.len() {
-            0 => self.codec.event(self.events, flags, text),
-            all if all == self.clients.len() => whole(),
-            _ => self.codec.event(self.events, flags, text).or_else(|_| whole()),
+            0 => self.codec.event(self.last_event_id, flags, text),
+            all if all == self.clients.len() => plain(),
+            _ => self.codec.event(self.last_event_id, flags, text).or_else(|_| plain()),
         }
     }
 
-    /// Random, of version 4 and the usual variant.
+    /// Generates a random (version 4) UUID.
     fn new_id(&mut self) -> String {
         let (high, low) = (self.ids.next_u64(), self.ids.next_u64());
         let (a, b, c) = (high >> 32, high >> 16 & 0xffff, high & 0xfff);
@@ -186,9 +183,9 @@ impl Clients {
 mod tests {
     use super::*;
 
-    struct Known;
+    struct TestUsers;
 
-    impl Users for Known {
+    impl Users for TestUsers {
         fn name(&self, uid: u32) -> Option<String> {
             [(0, "root"), (189, "hacluster")]
                 .iter()
@@ -204,14 +201,14 @@ mod tests {
     fn privileges() {
         let mut clients = Clients::new(Codec::default(), Some(189), 1);
         let mut accept = |conn, uid| {
-            let client = clients.accepted(Conn(conn), "cib_rw", peer(uid), &Known);
+            let client = clients.accepted(Conn(conn), "cib_rw", peer(uid), &TestUsers);
             (client.user.clone(), client.privileged)
         };
         assert_eq!(accept(1, 0), ("root".into(), true));
         assert_eq!(accept(2, 189), ("hacluster".into(), true));
         assert_eq!(accept(3, 1000), ("#unprivileged".into(), false));
-        let mut unknown = Clients::new(Codec::default(), None, 1);
-        assert!(!unknown.accepted(Conn(1), "cib_rw", peer(189), &Known).privileged);
+        let mut trusts_unknown = Clients::new(Codec::default(), None, 1);
+        assert!(!trusts_unknown.accepted(Conn(1), "cib_rw", peer(189), &TestUsers).privileged);
     }
 
     #[test]
@@ -224,7 +221,7 @@ mod tests {
         let mut clients = Clients::new(Codec::default(), None, 1);
         let mut ids = std::collections::BTreeSet::new();
         for conn in 0..100 {
-            let id = clients.accepted(Conn(conn), "s", peer(0), &Known).id.clone();
+            let id = clients.accepted(Conn(conn), "s", peer(0), &TestUsers).id.clone();
             assert_eq!((id.len(), &id[14..15]), (36, "4"));
             assert!("89ab".contains(&id[19..20]));
             ids.insert(id);
@@ -236,12 +233,12 @@ mod tests {
     fn one_that_hands_requests_on_gets_events() {
         let codec = Codec::default();
         let mut clients = Clients::new(codec, None, 1);
-        clients.accepted(Conn(1), "s", peer(0), &Known);
+        clients.accepted(Conn(1), "s", peer(0), &TestUsers);
         let request = codec.request(5, Flags::PROXIED, b"<a/>").expect("short");
         assert_eq!(clients.request(Conn(1), &request).map(|text| text.id), Ok(5));
         let answer = clients.response(Conn(1), 5, Flags::NONE, b"<b/>").expect("short");
         assert_eq!((answer.channel, answer.id), (sansio::edge::Channel::Event, 1));
-        let flags = Flags::SERVER_EVENT.with(Flags::PROXIED_RESPONSE);
+        let flags = Flags::SERVER_EVENT | Flags::PROXIED_RESPONSE;
         assert_eq!(codec.read(&answer).map(|text| text.flags), Ok(flags));
     }
 

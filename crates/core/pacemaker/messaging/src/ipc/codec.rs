@@ -1,4 +1,4 @@
-//! Texts into frames and back.
+//! Converts between XML payloads and libqb frames, using Pacemaker's classic IPC header.
 //!
 //! ```text
 //!    0  u32 length of the text with its NUL     4  u32 compressed length, or 0
@@ -6,133 +6,105 @@
 //!   16  the text with its NUL, or its compressed bytes
 //! ```
 
-use std::borrow::Cow;
-use std::ffi::CStr;
-use std::fmt;
-
 use crate::cluster::{CompressError, TEXT_MAX, compress, decompress};
 use sansio::edge::{Channel, Frame};
 use sansio::wire::{Malformed, Reader, Writer};
+use std::borrow::Cow;
+use std::ffi::CStr;
 
-/// The buffer of a connection without `PCMK_ipc_buffer`; bytes.
+/// The size of a connection's buffer in bytes if `PCMK_ipc_buffer` is not set.
 pub const BUFFER_DEFAULT: usize = 128 * 1024;
-/// The least that a buffer is; bytes.
+/// The smallest allowed buffer size in bytes.
 pub const BUFFER_MIN: usize = 12336;
 
 pub(crate) const VERSION: u8 = 1;
 pub(crate) const LIBQB_HEADER: usize = 24;
-pub(crate) const HEAD: usize = 16;
+/// The size of Pacemaker's header, which follows libqb's.
+pub(crate) const PCMK_HEADER: usize = 16;
 
-/// What a head says of its message.
+/// The flags in an IPC header (`pcmk__ipc_flags`). Unknown bits are preserved.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Flags(pub u32);
 
-impl Flags {
-    /// None.
-    pub const NONE: Self = Self(0);
-    /// The text is compressed.
-    pub const COMPRESSED: Self = Self(0x1);
-    /// A request that is handed on for another client: all that it gets are
-    /// events.
-    pub const PROXIED: Self = Self(0x100);
-    /// The client waits for a response.
-    pub const CLIENT_RESPONSE: Self = Self(0x200);
-    /// An event.
-    pub const SERVER_EVENT: Self = Self(0x1_0000);
-    /// The reference's servers mark what they free after sending.
-    pub const SERVER_FREE: Self = Self(0x2_0000);
-    /// An event that is the response to a request that was handed on.
-    pub const PROXIED_RESPONSE: Self = Self(0x4_0000);
-
-    /// Whether all of `other` are among them.
-    pub fn has(self, other: Self) -> bool {
-        self.0 & other.0 == other.0
-    }
-
-    /// These and `other`.
-    #[must_use]
-    pub fn with(self, other: Self) -> Self {
-        Self(self.0 | other.0)
+bitflags::bitflags! {
+    impl Flags: u32 {
+        const COMPRESSED = 0x1;
+        /// The request is relayed for another client. The proxy receives all replies as events.
+        const PROXIED = 0x100;
+        /// The client expects a response.
+        const CLIENT_RESPONSE = 0x200;
+        /// The message is an event.
+        const SERVER_EVENT = 0x1_0000;
+        /// Upstream's servers set this on messages that they free after sending.
+        const SERVER_FREE = 0x2_0000;
+        /// The event is the response to a proxied request.
+        const PROXIED_RESPONSE = 0x4_0000;
+        /// In the multipart header: the message is one part of a larger one.
+        const PART = 1 << 19;
+        /// In the multipart header: this part is the last.
+        const LAST_PART = 1 << 20;
+        const _ = !0;
     }
 }
 
-/// A message that came in.
+impl Flags {
+    pub const NONE: Self = Self::empty();
+
+    // COMPAT: Flags::has => Flags::contains
+    pub fn has(self, other: Self) -> bool {
+        self.contains(other)
+    }
+
+    // COMPAT: Flags::with => Flags::union
+    #[must_use]
+    pub fn with(self, other: Self) -> Self {
+        self.union(other)
+    }
+}
+
+/// A decoded request, response or event.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Text=IpcMessage"]
 pub struct Text {
-    /// Of a request its number, of a response that of its request.
+    /// The request's number. A response has the number of its request.
     pub id: i32,
-    /// What its head says.
     pub flags: Flags,
-    /// The text, without its NUL.
+    /// The payload, without its terminating NUL.
     pub text: Vec<u8>,
 }
 
-/// Why a message cannot be read or sent.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Why an IPC message cannot be decoded or encoded.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IpcError {
-    /// It is cut short.
-    Malformed(Malformed),
-    /// Its version is newer than ours.
+    /// The header is truncated.
+    #[error(transparent)]
+    Malformed(#[from] Malformed),
+    #[error("Filtering incompatible v{0} IPC message (only versions <= {VERSION} supported)")]
     Version(u8),
-    /// Its lengths do not agree with what came.
+    #[error("the lengths in the header do not match the received data")]
     Length,
-    /// Its text does not end with its last byte.
-    NoEnd,
-    /// Its text cannot be decompressed.
-    Compressed(CompressError),
-    /// A part does not continue the message that is being received.
+    #[error("the payload is not correctly NUL-terminated")]
+    Unterminated,
+    #[error("{0}")]
+    Decompression(CompressError),
+    #[error("a part of a multipart message is out of order")]
     PartOutOfOrder,
-    /// It exceeds the size limit of all messages.
+    /// The message is too large even for the multipart format.
+    #[error("the message exceeds the IPC limit of {} MiB", TEXT_MAX >> 20)]
     AboveLimit,
-    /// It does not fit the buffer, also compressed: EMSGSIZE.
-    TooLong {
-        /// The text's length, bytes.
-        len: usize,
-        /// The buffer, bytes.
-        buffer: usize,
-        /// A `PCMK_ipc_buffer` that it would fit.
-        suggested: usize,
-    },
+    /// The message does not fit the buffer even when compressed (`EMSGSIZE`). Sizes are in bytes.
+    #[error(
+        "Could not compress {len}-byte message into less than IPC limit of {buffer} bytes; \
+         set PCMK_ipc_buffer to higher value ({suggested} bytes suggested)"
+    )]
+    TooLong { len: usize, buffer: usize, suggested: usize },
 }
 
-impl fmt::Display for IpcError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Malformed(why) => write!(f, "{why}"),
-            Self::Version(version) => {
-                write!(
-                    f,
-                    "Filtering incompatible v{version} IPC message (only versions <= {VERSION} supported)"
-                )
-            }
-            Self::Length => f.write_str("the lengths in the header do not match the received data"),
-            Self::NoEnd => f.write_str("the payload is not correctly NUL-terminated"),
-            Self::Compressed(why) => write!(f, "{why}"),
-            Self::PartOutOfOrder => f.write_str("a part of a multipart message is out of order"),
-            Self::AboveLimit => {
-                write!(f, "the message exceeds the IPC limit of {} MiB", TEXT_MAX >> 20)
-            }
-            Self::TooLong { len, buffer, suggested } => write!(
-                f,
-                "Could not compress {len}-byte message into less than IPC limit of {buffer} bytes; \
-                 set PCMK_ipc_buffer to higher value ({suggested} bytes suggested)"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for IpcError {}
-
-impl From<Malformed> for IpcError {
-    fn from(why: Malformed) -> Self {
-        Self::Malformed(why)
-    }
-}
-
-/// How texts travel on a connection.
+/// Encodes and decodes the messages of an IPC connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Codec {
-    /// The connection's buffer: libqb's messages are shorter, header included.
+    /// The size of the connection's buffer in bytes. A message, including libqb's header, must be
+    /// smaller.
     pub buffer: usize,
 }
 
@@ -143,18 +115,17 @@ impl Default for Codec {
 }
 
 impl Codec {
-    /// With the value of `PCMK_ipc_buffer`, if it is a number; too small ones
-    /// become [`BUFFER_MIN`].
+    /// Uses the value of `PCMK_ipc_buffer` if it is a positive number, but at least [`BUFFER_MIN`].
     pub fn from_setting(value: Option<&str>) -> Self {
         let number = value.and_then(|value| value.trim().parse::<i64>().ok());
         let number = number.filter(|number| *number > 0);
         let number = number.map(|number| usize::try_from(number).unwrap_or(usize::MAX));
-        let most = u32::MAX as usize;
-        Self { buffer: number.map_or(BUFFER_DEFAULT, |number| number.clamp(BUFFER_MIN, most)) }
+        let max = u32::MAX as usize;
+        Self { buffer: number.map_or(BUFFER_DEFAULT, |number| number.clamp(BUFFER_MIN, max)) }
     }
 
-    /// A request with the number `id`, from 1. If it exceeds the buffer even when compressed,
-    /// it is returned uncompressed for [`crate::ipc::Parts`] to split.
+    /// Encodes request number `id`, counted from 1. If it exceeds the buffer even when compressed,
+    /// it is returned uncompressed for [`crate::ipc::MultipartCodec`] to split.
     ///
     /// # Errors
     /// [`IpcError::AboveLimit`].
@@ -165,7 +136,7 @@ impl Codec {
         Ok(Frame { channel: Channel::Request, id, error: 0, body: [&[0; 8], &body[..]].concat() })
     }
 
-    /// The response to the request `id`.
+    /// Encodes the response to request `id`.
     ///
     /// # Errors
     /// [`IpcError::TooLong`].
@@ -174,43 +145,43 @@ impl Codec {
         Ok(Frame { channel: Channel::Response, id, error: 0, body })
     }
 
-    /// An event; `id` counts a server's events from 1.
+    /// Encodes an event. A server counts its events from 1.
     ///
     /// # Errors
     /// [`IpcError::TooLong`].
     pub fn event(&self, id: i32, flags: Flags, text: &[u8]) -> Result<Frame, IpcError> {
-        let body = self.body(flags.with(Flags::SERVER_EVENT), text)?;
+        let body = self.body(flags | Flags::SERVER_EVENT, text)?;
         Ok(Frame { channel: Channel::Event, id, error: 0, body })
     }
 
-    /// What a frame says; of a request, a response or an event.
+    /// Decodes a request, response or event.
     ///
     /// # Errors
-    /// All but [`IpcError::TooLong`].
+    /// The frame is invalid [IPC-2].
     pub fn read(&self, frame: &Frame) -> Result<Text, IpcError> {
-        let (flags, text) = Self::view(frame)?;
+        let (flags, text) = Self::decode_borrowed(frame)?;
         Ok(Text { id: frame.id, flags, text: text.into_owned() })
     }
 
-    /// As [`Codec::read`], but reuses the frame's memory, which can hold a whole CIB.
+    /// Like [`Codec::read`], but reuses the frame's memory, which can hold a whole CIB.
     ///
     /// # Errors
-    /// All but [`IpcError::TooLong`].
+    /// The frame is invalid [IPC-2].
     pub fn take(mut frame: Frame) -> Result<Text, IpcError> {
-        let (flags, len) = match Self::view(&frame)? {
+        let (flags, len) = match Self::decode_borrowed(&frame)? {
             (flags, Cow::Owned(text)) => return Ok(Text { id: frame.id, flags, text }),
             (flags, Cow::Borrowed(text)) => (flags, text.len()),
         };
-        frame.body.drain(..header_offset(frame.channel) + HEAD);
+        frame.body.drain(..header_offset(frame.channel) + PCMK_HEADER);
         frame.body.truncate(len);
         Ok(Text { id: frame.id, flags, text: frame.body })
     }
 
-    /// The flags and the text, which is borrowed unless it was compressed.
-    pub(crate) fn view(frame: &Frame) -> Result<(Flags, Cow<'_, [u8]>), IpcError> {
+    /// Returns the flags and the payload, which is borrowed unless it was compressed.
+    pub(crate) fn decode_borrowed(frame: &Frame) -> Result<(Flags, Cow<'_, [u8]>), IpcError> {
         let mut r = Reader::new(&frame.body);
         r.take(header_offset(frame.channel), "the rest of a header")?;
-        let (len, packed_len) = (r.u32("a length")?, r.u32("a compressed length")?);
+        let (len, compressed_len) = (r.u32("a length")?, r.u32("a compressed length")?);
         let flags = Flags(r.u32("flags")?);
         let version = r.u8("a version")?;
         r.take(3, "padding")?;
@@ -218,36 +189,37 @@ impl Codec {
             return Err(IpcError::Version(version));
         }
         let payload = r.take(r.remaining(), "a text")?;
-        Ok((flags, read_text(payload, len, packed_len)?))
+        Ok((flags, read_text(payload, len, compressed_len)?))
     }
 
     fn body(&self, mut flags: Flags, text: &[u8]) -> Result<Vec<u8>, IpcError> {
         let text = [text, &[0]].concat();
-        let fits = |len: usize| LIBQB_HEADER + HEAD + len < self.buffer;
-        let packed = if fits(text.len()) { None } else { Some(compress(&text)) };
-        let payload = packed.as_ref().unwrap_or(&text);
+        let fits = |len: usize| LIBQB_HEADER + PCMK_HEADER + len < self.buffer;
+        let compressed = if fits(text.len()) { None } else { Some(compress(&text)) };
+        let payload = compressed.as_ref().unwrap_or(&text);
         let lengths = (u32::try_from(text.len()), u32::try_from(payload.len()));
         let (Ok(len), Ok(payload_len), true) = (lengths.0, lengths.1, fits(payload.len())) else {
-            // Twice what is needed of the compressed text, as it will grow.
-            let suggested = (2 * (payload.len() + LIBQB_HEADER + HEAD)).max(2 * self.buffer);
+            // Suggest twice the size that is needed, because the data is likely to grow.
+            let suggested = (2 * (payload.len() + LIBQB_HEADER + PCMK_HEADER)).max(2 * self.buffer);
             return Err(IpcError::TooLong { len: text.len(), buffer: self.buffer, suggested });
         };
-        if packed.is_some() {
-            flags = flags.with(Flags::COMPRESSED);
+        if compressed.is_some() {
+            flags |= Flags::COMPRESSED;
         }
-        let packed_len = if packed.is_some() { payload_len } else { 0 };
+        let compressed_len = if compressed.is_some() { payload_len } else { 0 };
         let mut out = Writer::new();
-        out.u32(len).u32(packed_len).u32(flags.0).u8(VERSION).raw(&[0; 3]).raw(payload);
+        out.u32(len).u32(compressed_len).u32(flags.0).u8(VERSION).raw(&[0; 3]).raw(payload);
         Ok(out.finish())
     }
 }
 
-/// Where the header begins in a frame's body.
+/// The offset of Pacemaker's header in a frame's body. Requests use libqb's longer response header,
+/// whose last 8 bytes count as body here.
 pub(crate) fn header_offset(channel: Channel) -> usize {
     if channel == Channel::Request { 8 } else { 0 }
 }
 
-/// A message that may exceed the buffer.
+/// Encodes a message without compression, even if it exceeds the buffer.
 ///
 /// # Errors
 /// [`IpcError::AboveLimit`].
@@ -264,19 +236,19 @@ pub fn uncompressed(
     Ok(Frame { channel, id, error: 0, body: [&body.finish(), text, &[0]].concat() })
 }
 
-fn read_text(payload: &[u8], len: u32, packed_len: u32) -> Result<Cow<'_, [u8]>, IpcError> {
+fn read_text(payload: &[u8], len: u32, compressed_len: u32) -> Result<Cow<'_, [u8]>, IpcError> {
     let len = usize::try_from(len).unwrap_or(usize::MAX);
-    let packed_len = usize::try_from(packed_len).unwrap_or(usize::MAX);
+    let compressed_len = usize::try_from(compressed_len).unwrap_or(usize::MAX);
     let text_len = |text: &[u8]| {
         let string = CStr::from_bytes_until_nul(text).ok().filter(|_| text.last() == Some(&0));
-        string.map(CStr::count_bytes).ok_or(IpcError::NoEnd)
+        string.map(CStr::count_bytes).ok_or(IpcError::Unterminated)
     };
-    if packed_len == 0 {
+    if compressed_len == 0 {
         let text = payload.get(..len).ok_or(IpcError::Length)?;
         return Ok(Cow::Borrowed(&text[..text_len(text)?]));
     }
-    let packed = payload.get(..packed_len).ok_or(IpcError::Length)?;
-    let mut text = decompress(packed, len, TEXT_MAX).map_err(IpcError::Compressed)?;
+    let compressed = payload.get(..compressed_len).ok_or(IpcError::Length)?;
+    let mut text = decompress(compressed, len, TEXT_MAX).map_err(IpcError::Decompression)?;
     text.truncate(text_len(&text)?);
     Ok(Cow::Owned(text))
 }
@@ -315,12 +287,12 @@ mod tests {
 
     #[test]
     fn what_does_not_fit_is_compressed_or_refused() {
-        let limit = BUFFER_DEFAULT - LIBQB_HEADER - HEAD - 1;
-        for (len, packed) in [(limit - 1, false), (limit, true), (4 << 20, true)] {
+        let limit = BUFFER_DEFAULT - LIBQB_HEADER - PCMK_HEADER - 1;
+        for (len, compressed) in [(limit - 1, false), (limit, true), (4 << 20, true)] {
             let text = vec![b'x'; len];
             let frame = codec().response(1, Flags::NONE, &text).expect("compressible");
             let read = codec().read(&frame).expect("well formed");
-            assert_eq!(read.flags.has(Flags::COMPRESSED), packed);
+            assert_eq!(read.flags.contains(Flags::COMPRESSED), compressed);
             assert!(read.text == text);
         }
         let mut rng = Rng::new(7);
@@ -343,9 +315,9 @@ mod tests {
         assert_eq!(with(&|b| b[0] = 6), IpcError::Length);
         assert_eq!(with(&|b| b[3] = 0xff), IpcError::Length);
         assert_eq!(with(&|b| b[4] = 6), IpcError::Length);
-        assert_eq!(with(&|b| b[4] = 5), IpcError::Compressed(CompressError::Damaged));
-        assert_eq!(with(&|b| b[20] = b'x'), IpcError::NoEnd);
-        assert_eq!(with(&|b| b[0] = 0), IpcError::NoEnd);
+        assert_eq!(with(&|b| b[4] = 5), IpcError::Decompression(CompressError::Corrupt));
+        assert_eq!(with(&|b| b[20] = b'x'), IpcError::Unterminated);
+        assert_eq!(with(&|b| b[0] = 0), IpcError::Unterminated);
         assert!(matches!(with(&|b| b.truncate(15)), IpcError::Malformed(_)));
     }
 
@@ -366,12 +338,12 @@ mod tests {
     #[test]
     fn mutations_never_panic() {
         let mut rng = Rng::new(0x6970_6321);
-        let packed = vec![b'x'; BUFFER_DEFAULT];
+        let compressed = vec![b'x'; BUFFER_DEFAULT];
         let corpus =
             |body: &[u8]| Frame { channel: Channel::Request, id: 1, error: 0, body: body.to_vec() };
         let seeds = [
             codec().request(1, Flags::CLIENT_RESPONSE, b"<a/>").expect("short"),
-            codec().response(1, Flags::NONE, &packed).expect("compressible"),
+            codec().response(1, Flags::NONE, &compressed).expect("compressible"),
             corpus(include_bytes!("../../../../../../tests/fuzz/corpus/crm_ipc/register")),
             corpus(include_bytes!("../../../../../../tests/fuzz/corpus/crm_ipc/compressed")),
         ];

@@ -1,21 +1,21 @@
-//! Pacemaker's local messages: what its tools and daemons say to each other on
-//! one machine, inside libqb's messages.
+//! Pacemaker's local IPC: the messages that tools and daemons exchange on one node, inside libqb
+//! frames.
 //!
-//! Before each text stands a head with its lengths, flags and a version; a text
-//! too long for the connection's buffer is compressed, or sent in [`Parts`]. A client numbers its
-//! requests, and only those that say so get a response (at least an
-//! acknowledgement); everything else that a server says is an event.
+//! Each XML payload follows a header with its lengths, flags and a version. A payload that exceeds
+//! the connection's buffer is compressed, or split by the [`MultipartCodec`]. A client numbers its
+//! requests. Only a request that asks for a response gets one, which is at least an
+//! acknowledgement. Everything else that a server sends is an event.
 //!
 //! ```text
-//!   libqb request:          id, size  | error, padding | head | text NUL
-//!   libqb response, event:  id, size, error            | head | text NUL
+//!   libqb request:          id, size  | error, padding | header | payload NUL
+//!   libqb response, event:  id, size, error            | header | payload NUL
 //! ```
 //!
-//! Requests carry the longer header of responses, as the reference sends them:
-//! its last eight bytes are the first of the body here.
+//! As with upstream, requests use libqb's longer response header. Its last eight bytes are treated
+//! as the start of the frame's body here.
 //!
-//! Pure: [`Codec`] makes frames of texts and back, [`Clients`] knows who is
-//! connected and what they may. `docs/spec/messages.md` has the rules.
+//! [`Codec`] converts between payloads and frames, and [`Clients`] tracks a server's clients and
+//! their privileges. The requirements are in `docs/spec/messages.md`.
 //!
 //! Sources: `lib/common/ipc_{server,client,common}.c` of Pacemaker 2.1.5, and
 //! recordings of its tools.
@@ -30,5 +30,5 @@ pub use clients::{Client, Clients, Users};
 pub use codec::{BUFFER_DEFAULT, BUFFER_MIN, Codec, Flags, IpcError, Text, uncompressed};
 pub use parts::{Header, Parts, is_marked};
 
-/// The mutations of the specification.
+/// The mutants of this module's safety requirements.
 pub const MUTANTS: &[&str] = &["IPC-1/remove", "IPC-1/weaken"];

@@ -1,7 +1,8 @@
-//! The two IPC headers [IPC-5], and messages that are sent in parts [IPC-4].
+//! The two IPC header formats [IPC-5], and multipart messages [IPC-4].
 //!
-//! Cores see only the header of [`crate::ipc::Codec`]. That of Pacemaker 3.0.1 and later is converted
-//! here. It carries a whole message or one part, without compression:
+//! Cores see only the classic header of [`crate::ipc::Codec`]. This module converts to and from the
+//! header of Pacemaker 3.0.1 and later, which carries a whole message or one part, without
+//! compression:
 //!
 //! ```text
 //!    0  u32 length of the text with its NUL     4  u32 flags
@@ -19,98 +20,101 @@ use sansio::edge::{Channel, Frame};
 use sansio::wire::{Reader, Writer};
 
 use crate::ipc::codec::{
-    BUFFER_DEFAULT, Codec, Flags, HEAD, IpcError, LIBQB_HEADER, VERSION, header_offset,
+    BUFFER_DEFAULT, Codec, Flags, IpcError, LIBQB_HEADER, PCMK_HEADER, VERSION, header_offset,
     uncompressed,
 };
 
-/// Where the classic header has its version. The other one has zero there.
+/// The offset of the version in the classic header. The multipart header has zero there.
 const VERSION_AT: usize = 12;
+/// The padding byte of the classic header in which Systole announces that it accepts parts.
 const MARK_AT: usize = 13;
 const MARK: u8 = b'M';
 
-const PART: u32 = 1 << 19;
-const LAST_PART: u32 = 1 << 20;
-
-/// The layout of the header before each text.
+/// The format of the header that precedes each payload.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Header=HeaderFormat"]
 pub enum Header {
-    /// That of Pacemaker up to 3.0.0.
+    /// Pacemaker up to 3.0.0.
     #[default]
     Classic,
-    /// That of Pacemaker 3.0.1 and later.
+    /// Pacemaker 3.0.1 and later.
     Multipart,
 }
 
 /// One end of a connection: splits outgoing messages and joins incoming parts.
 #[derive(Clone, Debug, Default)]
+#[deprecated = "later:Parts=MultipartCodec"]
 pub struct Parts {
     /// The header that the peer used last, or is expected to use.
     header: Header,
-    /// None until the peer has sent something.
-    peer_takes_parts: Option<bool>,
-    incoming: BTreeMap<Channel, Incomplete>,
+    /// `None` until the peer has sent a message.
+    peer_accepts_parts: Option<bool>,
+    incoming: BTreeMap<Channel, IncompleteMessage>,
 }
 
 #[derive(Clone, Debug)]
-struct Incomplete {
+struct IncompleteMessage {
     id: i32,
     parts: u32,
     text: Vec<u8>,
 }
 
 /// Whether the sender of this message accepts parts.
+#[deprecated = "later:is_marked=sender_accepts_parts"]
 pub fn is_marked(frame: &Frame) -> bool {
     frame.body.get(header_offset(frame.channel) + MARK_AT) == Some(&MARK)
 }
 
 impl Parts {
-    /// An end that uses this header until the peer has sent something.
+    /// Uses this header format until the peer has sent a message.
     pub fn expecting(header: Header) -> Self {
         Self { header, ..Self::default() }
     }
 
-    /// The frames that carry a message from [`crate::ipc::Codec`] through a buffer of this size.
+    /// Converts a message from [`crate::ipc::Codec`] into frames that fit a buffer of this size.
     ///
     /// # Errors
     /// [`IpcError::TooLong`] if it needs parts and the peer cannot read them.
     pub fn split(&self, frame: Frame, buffer: usize) -> Result<Vec<Frame>, IpcError> {
-        let len = frame.body.len().saturating_sub(header_offset(frame.channel) + HEAD);
+        let len = frame.body.len().saturating_sub(header_offset(frame.channel) + PCMK_HEADER);
         let suggested = len.max(buffer).saturating_mul(2);
         let too_long = IpcError::TooLong { len, buffer, suggested };
         let buffer = match self.header {
             Header::Classic if fits(len, buffer) => return Ok(vec![marked(frame)]),
-            Header::Classic if self.peer_takes_parts == Some(false) => return Err(too_long),
+            Header::Classic if self.peer_accepts_parts == Some(false) => return Err(too_long),
             Header::Classic => buffer,
             // Upstream receives into a buffer of this size, whatever the connection allows.
             Header::Multipart => buffer.min(BUFFER_DEFAULT),
         };
-        let (flags, text) = Codec::view(&frame)?;
-        let flags = flags.0 & !Flags::COMPRESSED.0;
+        let (flags, text) = Codec::decode_borrowed(&frame)?;
+        let flags = flags - Flags::COMPRESSED;
         if fits(text.len() + 1, buffer) {
             return Ok(vec![multipart_frame(&frame, flags, 0, &text)]);
         }
         // Upstream crashes on a message whose first part is also its last.
-        let size = buffer.saturating_sub(LIBQB_HEADER + HEAD + 1);
+        let size = buffer.saturating_sub(LIBQB_HEADER + PCMK_HEADER + 1);
         let pieces = text.chunks(size.min(text.len().saturating_sub(1)).max(1));
         let last = u16::try_from(pieces.len().saturating_sub(1)).map_err(|_| too_long)?;
         let part = |(number, piece)| {
-            let flags = flags | PART | if number == last { LAST_PART } else { 0 };
+            let flags =
+                flags | Flags::PART | if number == last { Flags::LAST_PART } else { Flags::NONE };
             multipart_frame(&frame, flags, number, piece)
         };
         Ok((0..=last).zip(pieces).map(part).collect())
     }
 
-    /// Takes a frame from the peer. Returns a message for [`crate::ipc::Codec`] once one is complete.
+    /// Handles a frame from the peer. Returns a message for [`crate::ipc::Codec`] once one is
+    /// complete.
     ///
     /// # Errors
     /// A part is malformed or out of order, or the message exceeds the size limit.
     pub fn join(&mut self, frame: Frame) -> Result<Option<Frame>, IpcError> {
         let Some((len, flags, number)) = part_header(&frame) else {
-            (self.header, self.peer_takes_parts) = (Header::Classic, Some(is_marked(&frame)));
+            (self.header, self.peer_accepts_parts) = (Header::Classic, Some(is_marked(&frame)));
             return Ok(Some(frame));
         };
-        (self.header, self.peer_takes_parts) = (Header::Multipart, Some(true));
-        let mut message = self.incoming.remove(&frame.channel).unwrap_or(Incomplete {
+        (self.header, self.peer_accepts_parts) = (Header::Multipart, Some(true));
+        let mut message = self.incoming.remove(&frame.channel).unwrap_or(IncompleteMessage {
             id: frame.id,
             parts: 0,
             text: Vec::new(),
@@ -118,19 +122,19 @@ impl Parts {
         if (message.id, message.parts) != (frame.id, u32::from(number)) {
             return Err(IpcError::PartOutOfOrder);
         }
-        let payload = &frame.body[header_offset(frame.channel) + HEAD..];
+        let payload = &frame.body[header_offset(frame.channel) + PCMK_HEADER..];
         let piece = payload.get(..len).ok_or(IpcError::Length)?;
-        let piece = piece.strip_suffix(&[0]).ok_or(IpcError::NoEnd)?;
+        let piece = piece.strip_suffix(&[0]).ok_or(IpcError::Unterminated)?;
         if message.text.len() + piece.len() >= TEXT_MAX {
             return Err(IpcError::AboveLimit);
         }
         message.text.extend_from_slice(piece);
         message.parts += 1;
-        if flags & (PART | LAST_PART) == PART {
+        if flags.contains(Flags::PART) && !flags.contains(Flags::LAST_PART) {
             self.incoming.insert(frame.channel, message);
             return Ok(None);
         }
-        let flags = Flags(flags & !(PART | LAST_PART | Flags::COMPRESSED.0));
+        let flags = flags - (Flags::PART | Flags::LAST_PART | Flags::COMPRESSED);
         uncompressed(frame.channel, frame.id, flags, &message.text).map(marked).map(Some)
     }
 
@@ -141,14 +145,14 @@ impl Parts {
 }
 
 fn fits(payload: usize, buffer: usize) -> bool {
-    LIBQB_HEADER + HEAD + payload < buffer
+    LIBQB_HEADER + PCMK_HEADER + payload < buffer
 }
 
 /// A frame like `message` that has the multipart header and this text.
-fn multipart_frame(message: &Frame, flags: u32, number: u16, text: &[u8]) -> Frame {
+fn multipart_frame(message: &Frame, flags: Flags, number: u16, text: &[u8]) -> Frame {
     let len = u32::try_from(text.len() + 1).unwrap_or(u32::MAX);
     let mut body = Writer::new();
-    body.raw(&[0; 8][..header_offset(message.channel)]).u32(len).u32(flags).u8(VERSION).u8(0);
+    body.raw(&[0; 8][..header_offset(message.channel)]).u32(len).u32(flags.0).u8(VERSION).u8(0);
     body.raw(&number.to_le_bytes()).u32(0);
     let body = [&body.finish(), text, &[0]].concat();
     Frame { channel: message.channel, id: message.id, error: message.error, body }
@@ -161,14 +165,14 @@ fn marked(mut frame: Frame) -> Frame {
     frame
 }
 
-/// The length, flags and part number of a multipart header. None: the frame has another header.
-fn part_header(frame: &Frame) -> Option<(usize, u32, u16)> {
+/// The length, flags and part number of a multipart header, or `None` for another header format.
+fn part_header(frame: &Frame) -> Option<(usize, Flags, u16)> {
     let at = header_offset(frame.channel);
-    let header = frame.body.get(at..at + HEAD).filter(|header| header[VERSION_AT] == 0)?;
+    let header = frame.body.get(at..at + PCMK_HEADER).filter(|header| header[VERSION_AT] == 0)?;
     let mut fields = Reader::new(header);
     let (len, flags) = (fields.u32("a length").ok()?, fields.u32("flags").ok()?);
     let number = u16::from_le_bytes([header[10], header[11]]);
-    (header[8] == VERSION).then_some((len as usize, flags, number))
+    (header[8] == VERSION).then_some((len as usize, Flags(flags), number))
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
-//! The asking side [QUERY-1, QUERY-2].
+//! The client side of a query [QUERY-1, QUERY-2].
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::time::Duration;
 
 use crate::cluster::Member;
@@ -13,12 +12,12 @@ use sansio::{Core, Mono, NoJob, Now};
 use crate::peer_query::message::QueryMessage;
 use crate::peer_query::{GROUP, wall_ms};
 
-const RESEND: Duration = Duration::from_secs(1);
+const RESEND_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a node has replied.
+/// A node's successful reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
-    /// The output of its answering process.
+    /// The output of the node's `systole answer-peer` process.
     pub bytes: Vec<u8>,
     /// How far its clock is ahead of the local one.
     pub clock: ClockOffset,
@@ -34,12 +33,14 @@ pub struct ClockOffset {
 }
 
 impl ClockOffset {
+    /// Estimates the offset as NTP does, from the times at which the request was sent and received,
+    /// and at which the reply was sent and returned.
     fn measure([sent, received, replied]: [i64; 3], returned: i64) -> Self {
-        let (most, least) =
+        let (half_upper, half_lower) =
             (received.saturating_sub(sent) / 2, replied.saturating_sub(returned) / 2);
         // Each time was rounded down, and so was each half.
-        let error_ms = (most - least).saturating_abs().saturating_add(3);
-        Self { ahead_ms: most + least, error_ms }
+        let error_ms = (half_upper - half_lower).saturating_abs().saturating_add(3);
+        Self { ahead_ms: half_upper + half_lower, error_ms }
     }
 
     /// Whether the clocks certainly differ by more than `limit_ms`.
@@ -48,29 +49,22 @@ impl ClockOffset {
     }
 }
 
-/// Why a member of the group has no answer.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Why a node that was in the group has not given an answer.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[deprecated = "later:NoAnswer=QueryFailure"]
 pub enum NoAnswer {
-    /// It has not replied.
+    #[error("the query timed out")]
     TimedOut,
-    /// It left the group first.
+    #[error("the node left the cluster during the query")]
     Left,
-    /// It replied with this error.
+    /// The node replied with this error message.
+    #[error("{0}")]
     Failed(String),
-}
-
-impl fmt::Display for NoAnswer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::TimedOut => "the query timed out",
-            Self::Left => "the node left the cluster during the query",
-            Self::Failed(why) => why,
-        })
-    }
 }
 
 /// One question to all nodes. It is complete when `poll_timeout` returns `None`.
 #[derive(Debug)]
+#[deprecated = "later:Inquiry=PeerQuery"]
 pub struct Inquiry {
     group: SideGroup,
     id: u64,
@@ -129,7 +123,7 @@ impl Inquiry {
         let (nodes, question) = (self.pending.iter().copied().collect(), self.question.clone());
         let request = QueryMessage::Request { id: self.id, sent_ms: wall_ms(now), nodes, question };
         self.group.send(&request.encode());
-        self.resend_at = Some(now.mono + RESEND);
+        self.resend_at = Some(now.mono + RESEND_INTERVAL);
     }
 }
 

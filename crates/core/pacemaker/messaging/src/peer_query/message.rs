@@ -1,4 +1,4 @@
-//! The two messages and their encoding.
+//! The request and reply of a query, and their encoding.
 
 use sansio::cluster::Node;
 use sansio::wire::{Malformed, Reader, Writer};
@@ -22,6 +22,7 @@ pub(crate) enum QueryMessage {
         id: u64,
         /// When the request was sent and received, and when the reply was sent.
         times_ms: [i64; 3],
+        /// The answer, or the error message that is sent to the client in its place.
         result: Result<Vec<u8>, String>,
     },
 }

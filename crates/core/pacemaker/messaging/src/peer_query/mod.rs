@@ -1,6 +1,6 @@
 //! Read-only queries to all cluster nodes, specified in `docs/spec/peer-query.md`.
 //!
-//! A command runs an [`Inquiry`]. On each node, the [`Responder`] in pacemakerd passes the question
+//! A command runs a [`PeerQuery`]. On each node, the [`Responder`] in pacemakerd passes the question
 //! to a child process and returns its output. Neither side interprets questions or answers.
 
 mod inquiry;

@@ -1,4 +1,4 @@
-//! The answering side [QUERY-3].
+//! The server side of a query, which runs in pacemakerd [QUERY-3].
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ struct RunningQuery {
     received_ms: i64,
 }
 
-/// Answers the questions for this node.
+/// Answers queries to the local node by running a child process for each.
 #[derive(Debug)]
 pub struct Responder {
     group: SideGroup,
@@ -56,10 +56,10 @@ impl Responder {
         else {
             return;
         };
-        let is_asked = self.group.local().is_some_and(|local| nodes.contains(&local.node));
+        let is_addressed = self.group.local().is_some_and(|local| nodes.contains(&local.node));
         let is_repeated = self.running.values().any(|query| query.id == id);
-        // A request that finds no room is sent again, so nothing needs to be queued.
-        if !is_asked || is_repeated || self.running.len() >= CHILDREN_MAX {
+        // The client repeats a request that is ignored here, so no queue is needed.
+        if !is_addressed || is_repeated || self.running.len() >= CHILDREN_MAX {
             return;
         }
         self.children += 1;

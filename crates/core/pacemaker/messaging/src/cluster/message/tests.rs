@@ -1,3 +1,5 @@
+//! Decoding of recorded, corrupted and fuzzed cluster messages.
+
 use super::*;
 use sansio::Rng;
 
@@ -16,7 +18,7 @@ fn recorded() -> Vec<(String, Node, u32, Vec<u8>)> {
         .collect()
 }
 
-/// The node that a recorded message is for, or any.
+/// The node that a recorded message is addressed to, or node 1 for a broadcast.
 fn receiver(bytes: &[u8]) -> Local<'static> {
     if bytes[32] == 2 { Local { node: Node(2), name: "N2" } } else { N1 }
 }
@@ -87,7 +89,7 @@ fn messages_for_others_are_dropped() {
     assert_eq!(Message::decode(&bytes, Node(2), 1, renamed), Ok(None));
     let upper = Local { node: Node(1), name: "N1" };
     assert!(matches!(Message::decode(&bytes, Node(2), 1, upper), Ok(Some(_))));
-    // Without a number the name decides.
+    // Without a node ID, the name decides.
     let to = Destination::Node { node: 0, name: Some("n3".into()) };
     let bytes = encoded(&Message { to, ..sample() });
     assert_eq!(Message::decode(&bytes, Node(2), 1, N1), Ok(None));
@@ -97,7 +99,7 @@ fn messages_for_others_are_dropped() {
 fn a_sender_cannot_claim_to_be_another_node() {
     let mut bytes = encoded(&sample());
     bytes[308] = 3;
-    assert_eq!(Message::decode(&bytes, Node(2), 1, N1), Err(MessageError::Claims(3)));
+    assert_eq!(Message::decode(&bytes, Node(2), 1, N1), Err(MessageError::ForgedSender(3)));
     assert!(matches!(Message::decode(&bytes, Node(3), 1, N1), Ok(Some(_))));
 }
 
@@ -115,29 +117,29 @@ fn lengths_must_agree() {
     assert!(matches!(refused(&|b| b[11] = 0x80), MessageError::Length { .. }));
     assert!(matches!(refused(&|b| b[8] = 0x50), MessageError::Length { .. }));
     assert!(matches!(refused(&|b| b[584] = 9), MessageError::Length { found: 601, .. }));
-    assert_eq!(refused(&|b| b[16] = 2), MessageError::Failed(2));
-    assert_eq!(refused(&|b| b[0] = 1), MessageError::Class(1));
-    assert_eq!(refused(&|b| b[599] = b'x'), MessageError::NoEnd);
-    assert_eq!(refused(&|b| b[598] = 0), MessageError::NoEnd);
-    assert_eq!(refused(&|b| b[328..584].fill(b'n')), MessageError::Name);
-    assert_eq!(refused(&|b| b[328] = 0xff), MessageError::Name);
+    assert_eq!(refused(&|b| b[16] = 2), MessageError::SenderError(2));
+    assert_eq!(refused(&|b| b[0] = 1), MessageError::UnknownClass(1));
+    assert_eq!(refused(&|b| b[599] = b'x'), MessageError::Unterminated);
+    assert_eq!(refused(&|b| b[598] = 0), MessageError::Unterminated);
+    assert_eq!(refused(&|b| b[328..584].fill(b'n')), MessageError::InvalidName);
+    assert_eq!(refused(&|b| b[328] = 0xff), MessageError::InvalidName);
     assert!(matches!(refused(&|b| b[28] = 1), MessageError::Length { .. }));
-    let says_compressed = |b: &mut Vec<u8>| {
+    let mark_compressed = |b: &mut Vec<u8>| {
         b[28] = 1;
         b[588] = 8;
     };
-    assert_eq!(refused(&says_compressed), MessageError::Compressed(CompressError::Damaged));
+    assert_eq!(refused(&mark_compressed), MessageError::Decompression(CompressError::Corrupt));
 }
 
 #[test]
 fn what_cannot_be_sent_is_refused() {
     let nul = Message { text: b"a\0b".to_vec(), ..sample() };
-    assert_eq!(nul.encode(), Err(MessageError::Text));
+    assert_eq!(nul.encode(), Err(MessageError::InvalidPayload));
     let to = Destination::Node { node: 1, name: Some("n".repeat(256)) };
-    assert_eq!(Message { to, ..sample() }.encode(), Err(MessageError::Name));
+    assert_eq!(Message { to, ..sample() }.encode(), Err(MessageError::InvalidName));
 }
 
-/// What fuzzing starts from, and what it has found.
+/// Seeds and findings of the fuzzer.
 const CORPUS: &[&[u8]] = &[
     include_bytes!("../../../../../../../tests/fuzz/corpus/cluster_message/attrd-3"),
     include_bytes!("../../../../../../../tests/fuzz/corpus/cluster_message/cib-10"),
@@ -167,7 +169,7 @@ fn mutations_never_panic_and_never_claim_another_node() {
     }
 }
 
-/// The tests that find the mutants.
+/// The tests that must detect the mutants.
 #[cfg(debug_assertions)]
 pub(crate) const RULES: &[fn()] =
     &[messages_for_others_are_dropped, a_sender_cannot_claim_to_be_another_node];

@@ -1,39 +1,40 @@
-//! What the CIB says of nodes: those of the configuration, and remote ones.
+//! The parts of the peer cache that come from the CIB: configured nodes and Pacemaker Remote nodes.
 
 use sansio::Now;
 
-use super::{Peer, PeerEvent, PeerKey, Peers, State, note_state};
+use super::{MembershipState, Peer, PeerEvent, PeerKey, Peers, apply_state};
 
-/// A node of the CIB's configuration.
+/// A cluster node in the CIB's `nodes` section.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfiguredNode {
-    /// Its id.
+    /// Its ID in the CIB.
     pub uuid: String,
-    /// Its name.
     pub name: String,
 }
 
-/// A remote or guest node of the CIB.
+/// A remote or guest node in the CIB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RemoteNode {
-    /// Its name, which is its id, too.
+    /// The node name, which is also its ID in the CIB.
     pub name: String,
-    /// What its status says; none where it stands in the configuration alone.
-    pub state: Option<State>,
+    /// The state in the status section, or `None` if the node appears only in the configuration.
+    pub state: Option<MembershipState>,
 }
 
-/// Where a node is known from.
+/// The result of a search through the whole cache.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Known=KnownNode"]
 pub enum Known {
-    /// The ring or Pacemaker Remote.
+    /// A cluster node or Pacemaker Remote node that has a cache entry.
     Peer(PeerKey),
-    /// The CIB alone.
+    /// A node that appears only in the CIB's configuration.
     Configured(ConfiguredNode),
 }
 
 impl Peers {
-    /// The entry of a remote node, made if there is none; its state is not known
-    /// then. An entry of the ring that was made for its name alone goes.
+    /// Returns the entry of a remote node, creating it with an unknown state if necessary. A
+    /// cluster node entry that has this name but no ID was created by mistake, and is removed.
+    #[deprecated = "later:remote=get_or_insert_remote"]
     pub fn remote(&mut self, name: &str) -> PeerKey {
         let index = name.to_ascii_lowercase();
         if let Some((key, _)) = self.remotes.get(&index) {
@@ -41,7 +42,7 @@ impl Peers {
         }
         let mistaken = self.find(0, Some(name));
         if mistaken.is_some_and(|key| self.entries[&key].uuid.is_none()) {
-            self.forget(0, Some(name));
+            self.remove_inactive(0, Some(name));
         }
         let name = Some(name.to_string());
         let peer = Peer { uuid: name.clone(), name, remote: true, ..Peer::default() };
@@ -51,12 +52,12 @@ impl Peers {
         key
     }
 
-    /// All remote nodes, by name.
+    /// All remote nodes, ordered by name.
     pub fn remotes(&self) -> impl Iterator<Item = (PeerKey, &Peer)> {
         self.remotes.values().map(|(key, peer)| (*key, peer))
     }
 
-    /// The remote node with this name, in any case.
+    /// Looks up a remote node, ignoring case.
     pub fn remote_named(&self, name: &str) -> Option<&Peer> {
         self.remotes.get(&name.to_ascii_lowercase()).map(|(_, peer)| peer)
     }
@@ -70,60 +71,60 @@ impl Peers {
         }
     }
 
-    /// Like [`Peers::set_remotes`], but without events. A CIB may be older than
-    /// the latest announcement, so what it says is no news.
+    /// Like [`PeerCache::set_remotes`], but without events. The CIB may be older than the latest
+    /// announcement of a node's state, so its contents must not be reported as changes.
+    #[deprecated = "later:adopt_remotes=set_remotes_silently"]
     pub fn adopt_remotes(&mut self, now: Now, nodes: &[RemoteNode]) {
         let earlier = self.events.len();
         self.set_remotes(now, nodes);
         self.events.truncate(earlier);
     }
 
-    /// Forgets a remote node.
-    pub fn forget_remote(&mut self, name: &str) {
+    pub fn remove_remote(&mut self, name: &str) {
         if let Some((_, peer)) = self.remotes.remove(&name.to_ascii_lowercase()) {
             self.events.push_back(PeerEvent::Removed { peer });
         }
     }
 
-    /// Forgets a node wherever it is known and not active, as at a node's removal.
+    /// Removes a node from the remote and cluster caches, as when it is removed from the cluster.
+    /// An active cluster node is kept.
     pub fn purge(&mut self, node: u32, name: Option<&str>) {
         if let Some(name) = name {
-            self.forget_remote(name);
+            self.remove_remote(name);
         }
         if node > 0 || name.is_some() {
-            self.forget(node, name);
+            self.remove_inactive(node, name);
         }
     }
 
-    /// A remote node's state; nothing for one that is not known.
-    pub fn set_remote_state(&mut self, now: Now, name: &str, state: State) {
+    /// Updates the state of a remote node. An unknown node is ignored.
+    pub fn set_remote_state(&mut self, now: Now, name: &str, state: MembershipState) {
         let Some((key, peer)) = self.remotes.get_mut(&name.to_ascii_lowercase()) else { return };
-        if let Some(last) = note_state(peer, now, state, 0) {
+        if let Some(previous) = apply_state(peer, now, state, 0) {
             let (key, peer) = (*key, peer.clone());
-            self.tell_state(key, peer, last);
+            self.report_state_change(key, peer, previous);
         }
     }
 
-    /// The remote nodes of the CIB: those with a status first, then guests, then
-    /// remote resources. What is not among them is forgotten; the first mention
-    /// of a node counts.
+    /// Replaces the remote nodes with those of the CIB. If a node is listed twice, its first state
+    /// counts, so `nodes` must list status entries first, then guests, then remote resources.
     pub fn set_remotes(&mut self, now: Now, nodes: &[RemoteNode]) {
-        let mut seen = std::collections::BTreeSet::new();
+        let mut listed = std::collections::BTreeSet::new();
         for node in nodes {
             self.remote(&node.name);
-            if seen.insert(node.name.to_ascii_lowercase())
+            if listed.insert(node.name.to_ascii_lowercase())
                 && let Some(state) = node.state
             {
                 self.set_remote_state(now, &node.name, state);
             }
         }
-        let gone = self.remotes.keys().filter(|name| !seen.contains(*name));
-        for name in gone.cloned().collect::<Vec<_>>() {
-            self.forget_remote(&name);
+        let unlisted = self.remotes.keys().filter(|name| !listed.contains(*name));
+        for name in unlisted.cloned().collect::<Vec<_>>() {
+            self.remove_remote(&name);
         }
     }
 
-    /// The nodes of the CIB's configuration.
+    /// Replaces the list of configured cluster nodes, dropping duplicates.
     pub fn set_configured(&mut self, nodes: &[ConfiguredNode]) {
         self.configured.clear();
         for node in nodes {
@@ -137,11 +138,12 @@ impl Peers {
         }
     }
 
-    /// A node by number (0: not known), name or both, wherever it is known;
-    /// `remote` includes remote nodes.
-    pub fn known(&mut self, node: u32, name: Option<&str>, remote: bool) -> Option<Known> {
+    /// Searches for a node by ID (0 if unknown), name or both. It tries the remote nodes if
+    /// `include_remote` is set, then the cluster nodes, and then the CIB's configuration.
+    #[deprecated = "later:known=find_known"]
+    pub fn known(&mut self, node: u32, name: Option<&str>, include_remote: bool) -> Option<Known> {
         let by_name = name.and_then(|name| self.remotes.get(&name.to_ascii_lowercase()));
-        if let Some((key, _)) = by_name.filter(|_| remote) {
+        if let Some((key, _)) = by_name.filter(|_| include_remote) {
             return Some(Known::Peer(*key));
         }
         if let Some(key) = self.find(node, name) {
@@ -150,8 +152,8 @@ impl Peers {
         self.configured_node(node, name).cloned().map(Known::Configured)
     }
 
-    /// Number and name must not contradict each other; where several nodes share
-    /// one of them, the number decides.
+    /// If both an ID and a name are given, the result must match both. Where several nodes share
+    /// one of them, the first node with that ID is preferred.
     fn configured_node(&self, node: u32, name: Option<&str>) -> Option<&ConfiguredNode> {
         let uuid = (node > 0).then(|| node.to_string());
         let named =
@@ -168,14 +170,15 @@ impl Peers {
         }
     }
 
-    /// The name for a node's id in the CIB.
+    /// Translates a node's ID in the CIB into its name.
+    #[deprecated = "later:name_of=name_for_uuid"]
     pub fn name_of(&mut self, uuid: &str) -> Option<String> {
         if self.remotes.contains_key(&uuid.to_ascii_lowercase()) {
             return Some(uuid.to_string());
         }
-        let is =
+        let has_uuid =
             |peer: &Peer| peer.uuid.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(uuid));
-        let own = self.entries.values().find(|peer| is(peer));
+        let own = self.entries.values().find(|peer| has_uuid(peer));
         if let Some(name) = own.and_then(|peer| peer.name.clone()) {
             return Some(name);
         }

@@ -1,19 +1,19 @@
-//! Which entry is meant by a number, a name, or both.
+//! Resolves a node ID, a name or both to an entry of the peer cache [MSG-8].
 
 use sansio::cluster::Node;
 use sansio::edge::Level;
 
 use super::{Peer, PeerEvent, PeerKey, Peers};
 
-/// The name that a node list gives a node: `name`, else `ring0_addr` unless it
-/// is an IP address.
+/// [MSG-7] A node's name according to Corosync's node list: `name`, or else `ring0_addr` unless
+/// that is an IP address.
 pub fn name_from_nodelist(name: Option<&str>, ring0_addr: Option<&str>) -> Option<String> {
-    let address = || ring0_addr.filter(|address| !is_address(address));
+    let address = || ring0_addr.filter(|address| !is_ip_address(address));
     name.or_else(address).filter(|name| !name.is_empty()).map(str::to_string)
 }
 
-/// Four numbers with dots between them in front, or a colon anywhere.
-fn is_address(text: &str) -> bool {
+/// Whether the text starts with four dot-separated numbers or contains a colon.
+fn is_ip_address(text: &str) -> bool {
     let mut parts = text.trim_start().splitn(4, '.');
     let number = |part: &str| part.parse::<i32>().is_ok();
     let first_three = (0..3).all(|_| parts.next().is_some_and(number));
@@ -22,11 +22,12 @@ fn is_address(text: &str) -> bool {
 }
 
 impl Peers {
-    /// The entry of a node, by its number (0: not known), its name, or both;
-    /// made if there is none. A name that is missing is taken from the node list.
+    /// Returns the entry of a cluster node by ID (0 if unknown), name or both, creating it if
+    /// necessary. A missing name is taken from the node list.
     ///
     /// # Panics
-    /// When neither is given, which is a mistake of the caller.
+    /// If neither an ID nor a name is given.
+    #[deprecated = "later:get=get_or_insert"]
     pub fn get(&mut self, node: u32, name: Option<&str>) -> PeerKey {
         let mut found = self.find(node, name);
         let unnamed = found.is_none_or(|key| self.entries[&key].name.is_none());
@@ -39,7 +40,7 @@ impl Peers {
             found = self.find(node, name);
         }
         let key = found.unwrap_or_else(|| self.add(Peer::default()));
-        self.complete(key, node, name);
+        self.fill_in(key, node, name);
         key
     }
 
@@ -56,8 +57,8 @@ impl Peers {
         self.get(node, name)
     }
 
-    /// Adds what is known now.
-    fn complete(&mut self, key: PeerKey, node: u32, name: Option<&str>) {
+    /// Fills in the ID and name if the entry lacks them.
+    fn fill_in(&mut self, key: PeerKey, node: u32, name: Option<&str>) {
         let Some(peer) = self.entries.get_mut(&key) else { return };
         if node > 0 && peer.node.is_none() {
             peer.node = Some(Node(node));
@@ -82,35 +83,34 @@ impl Peers {
         peer.name = Some(name.to_string());
         let peer = peer.clone();
         self.events.push_back(PeerEvent::Named { key, peer: peer.clone() });
-        self.remove_namesakes(key, &peer, name);
+        self.remove_stale_ids(key, &peer, name);
     }
 
-    /// A node that was renumbered leaves its old entry behind: with a node list
-    /// that tells names, one that is not active goes.
-    fn remove_namesakes(&mut self, key: PeerKey, peer: &Peer, name: &str) {
+    /// Removes the inactive entries that have this name but another ID. A node whose ID was changed
+    /// leaves such an entry behind. This is done only if Corosync has a node list.
+    fn remove_stale_ids(&mut self, key: PeerKey, peer: &Peer, name: &str) {
         let Some(node) = peer.node.filter(|_| !self.nodelist.is_empty()) else { return };
-        let namesake = |other: &Peer| {
+        let is_stale = |other: &Peer| {
             other.is_named(name) && other.node.is_some_and(|n| n != node) && !other.is_active()
         };
-        let others = self.entries.iter().filter(|(other, peer)| **other != key && namesake(peer));
+        let others = self.entries.iter().filter(|(other, peer)| **other != key && is_stale(peer));
         for other in others.map(|(other, _)| *other).collect::<Vec<_>>() {
             self.remove(other, &format!("its name now belongs to node {}", node.0));
         }
     }
 
-    fn remove(&mut self, key: PeerKey, why: &str) {
+    fn remove(&mut self, key: PeerKey, reason: &str) {
         let Some(peer) = self.entries.remove(&key) else { return };
         let (label, number) = (peer.label(), peer.number());
-        self.log(Level::Warning, format!("Removing cached node {number}/{label}: {why}"));
+        self.log(Level::Warning, format!("Removing cached node {number}/{label}: {reason}"));
         self.events.push_back(PeerEvent::Removed { peer });
     }
 
-    /// The entry of a node, by its number (0: not known), its name, or both.
-    /// Where they lead to two entries, the number is believed; entries that
-    /// prove to be the same node are merged.
+    /// Looks up a cluster node by ID (0 if unknown), name or both. If they lead to different
+    /// entries, the ID takes priority. Entries that turn out to be the same node are merged.
     ///
     /// # Panics
-    /// When neither is given, which is a mistake of the caller.
+    /// If neither an ID nor a name is given.
     pub fn find(&mut self, node: u32, name: Option<&str>) -> Option<PeerKey> {
         assert!(node > 0 || name.is_some(), "a node is looked for without number and name");
         let by_name = name.and_then(|name| self.key_where(|peer| peer.is_named(name)));
@@ -118,24 +118,24 @@ impl Peers {
         match (by_node, by_name) {
             (None, None) => None,
             (Some(key), Some(other)) if key == other => Some(key),
-            (None, Some(key)) => self.only_by_name(key, node, name.unwrap_or_default()),
+            (None, Some(key)) => self.match_by_name(key, node, name.unwrap_or_default()),
             (Some(key), None) => {
-                self.only_by_node(key, node, name);
+                self.check_name_conflict(key, node, name);
                 Some(key)
             }
             (Some(key), Some(other)) => {
-                self.two_entries(key, other, name.unwrap_or_default());
+                self.resolve_two_matches(key, other, name.unwrap_or_default());
                 Some(key)
             }
         }
     }
 
-    fn key_where(&self, wanted: impl Fn(&Peer) -> bool) -> Option<PeerKey> {
-        self.entries.iter().find(|(_, peer)| wanted(peer)).map(|(key, _)| *key)
+    fn key_where(&self, predicate: impl Fn(&Peer) -> bool) -> Option<PeerKey> {
+        self.entries.iter().find(|(_, peer)| predicate(peer)).map(|(key, _)| *key)
     }
 
-    /// Another number under the same name is another node.
-    fn only_by_name(&mut self, key: PeerKey, node: u32, name: &str) -> Option<PeerKey> {
+    /// Only the name matched. An entry that has a different ID belongs to another node.
+    fn match_by_name(&mut self, key: PeerKey, node: u32, name: &str) -> Option<PeerKey> {
         let other = self.entries[&key].number();
         if node == 0 || other == 0 {
             return Some(key);
@@ -145,7 +145,8 @@ impl Peers {
         None
     }
 
-    fn only_by_node(&mut self, key: PeerKey, node: u32, name: Option<&str>) {
+    /// Only the ID matched. Logs a conflict if the entry has another name, but keeps that name.
+    fn check_name_conflict(&mut self, key: PeerKey, node: u32, name: Option<&str>) {
         let (Some(name), Some(known)) = (name, self.entries[&key].name.clone()) else { return };
         let text = format!(
             "Node '{name}' and '{known}' share the same cluster nodeid {node}: \
@@ -154,7 +155,9 @@ impl Peers {
         self.log(Level::Critical, text);
     }
 
-    fn two_entries(&mut self, by_node: PeerKey, by_name: PeerKey, name: &str) {
+    /// The ID and the name matched different entries. Removes the entry that the name matched if it
+    /// is a duplicate.
+    fn resolve_two_matches(&mut self, by_node: PeerKey, by_name: PeerKey, name: &str) {
         let (node, other) = (self.entries[&by_node].number(), self.entries[&by_name].number());
         match self.entries[&by_node].name.clone() {
             Some(known) if known.eq_ignore_ascii_case(name) => {

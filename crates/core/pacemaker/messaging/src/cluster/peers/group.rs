@@ -1,42 +1,43 @@
-//! Changes of the process group, and views of quorum.
+//! Updates of the peer cache from CPG membership changes and quorum notifications.
 
 use sansio::cluster::Node;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
-use super::{PeerKey, Peers, Processes, State};
+use super::{MembershipState, PeerKey, Peers, Processes};
 
-/// How long a node may be in the group and lost at once; then it is a member.
-const CONTRADICTION_MAX: std::time::Duration = std::time::Duration::from_secs(60);
+/// A node that quorum reports as lost becomes a member if it stays in the process group for longer
+/// than this [MSG-9].
+const MAX_LOST_IN_GROUP: std::time::Duration = std::time::Duration::from_secs(60);
 
-/// A process in the group.
+/// A process in a CPG group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Member=GroupMember"]
 pub struct Member {
-    /// Its node.
     pub node: Node,
-    /// Its process id there.
     pub pid: u32,
 }
 
 /// Why a process joined or left a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Reason=ChangeReason"]
 pub enum Reason {
-    /// It asked to join.
+    /// It called `cpg_join`.
     Join,
-    /// It asked to leave.
+    /// It called `cpg_leave`.
     Leave,
     /// Its node left the ring.
     NodeDown,
-    /// Its node came into the ring.
+    /// Its node joined the ring.
     NodeUp,
-    /// It ended without a word.
+    /// It exited without leaving the group.
     ProcessDown,
-    /// None is given, or one that nobody knows.
+    /// The reason is undefined or unknown.
     Other(u32),
 }
 
 impl Reason {
-    /// The reason by its number in `corosync/cpg.h`.
+    /// Converts a `cpg_reason_t` value from `corosync/cpg.h`.
     pub fn from_number(number: u32) -> Self {
         match number {
             1 => Self::Join,
@@ -48,8 +49,8 @@ impl Reason {
         }
     }
 
-    /// What follows "joined" or "left" in a log line.
-    fn text(self) -> &'static str {
+    /// The text that follows "joined" or "left" in a log message.
+    fn log_suffix(self) -> &'static str {
         match self {
             Self::Join => " via cpg_join",
             Self::Leave => " via cpg_leave",
@@ -61,60 +62,60 @@ impl Reason {
     }
 }
 
-/// A process that left or joined.
+/// A process that has joined or left the group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Leaving=MemberChange"]
 pub struct Leaving {
-    /// The process.
     pub member: Member,
-    /// Why.
     pub reason: Reason,
 }
 
 impl Peers {
-    /// The group has changed: first those that left, then all that are in it.
-    /// [MSG-4] `false` if the process `own` is not: it was evicted and must end.
+    /// Applies a CPG membership change: first the processes that left, then all current members.
+    ///
+    /// [MSG-4] Returns false if the `local` process is not a member. It was evicted and must exit.
     pub fn group_changed(
         &mut self,
         now: Now,
-        own: Member,
+        local: Member,
         members: &[Member],
         left: &[Leaving],
         joined: &[Leaving],
     ) -> bool {
-        for gone in left {
-            self.left(now, own, *gone, members);
+        for change in left {
+            self.on_process_left(now, local, *change, members);
         }
         for Leaving { member: Member { node, pid }, reason } in joined {
-            let text = format!("Group: node {} pid {pid} joined{}", node.0, reason.text());
+            let text = format!("Group: node {} pid {pid} joined{}", node.0, reason.log_suffix());
             self.log(Level::Info, text);
         }
-        let mut present = false;
+        let mut is_member = false;
         for member in members {
             let key = self.get(member.node.0, None);
-            if member.node == own.node && member.pid != own.pid {
-                present |= mutant::active("MSG-4/weaken");
+            if member.node == local.node && member.pid != local.pid {
+                is_member |= mutant::active("MSG-4/weaken");
                 let text = format!("Group: detected duplicate local pid {}", member.pid);
                 self.log(Level::Warning, text);
                 continue;
             }
-            self.in_group(now, key);
-            present |= *member == own;
+            self.on_process_present(now, key);
+            is_member |= *member == local;
         }
-        present || mutant::active("MSG-4/remove")
+        is_member || mutant::active("MSG-4/remove")
     }
 
-    /// [MSG-3] Another process of the same node may have tried to start and be gone
-    /// again; the one that stays is the daemon.
-    fn left(&mut self, now: Now, own: Member, gone: Leaving, members: &[Member]) {
-        let Leaving { member: Member { node, pid }, reason } = gone;
+    /// [MSG-3] Marks a node's daemon as offline, unless another process of that node remains in the
+    /// group. In that case, the one that left was a second instance that failed to start.
+    fn on_process_left(&mut self, now: Now, local: Member, change: Leaving, members: &[Member]) {
+        let Leaving { member: Member { node, pid }, reason } = change;
         let key = self.find(node.0, None);
-        let rival = members.iter().find(|member| member.node == node && key.is_some());
-        let rival = rival.filter(|_| !mutant::active("MSG-3/remove"));
-        let rival = rival.filter(|_| node == own.node || !mutant::active("MSG-3/weaken"));
+        let remaining = members.iter().find(|member| member.node == node && key.is_some());
+        let remaining = remaining.filter(|_| !mutant::active("MSG-3/remove"));
+        let remaining = remaining.filter(|_| node == local.node || !mutant::active("MSG-3/weaken"));
         let name = key.and_then(|key| self.entries[&key].name.clone());
         let name = name.unwrap_or_else(|| "unknown node".into());
-        let reason = reason.text();
-        match rival {
+        let reason = reason.log_suffix();
+        match remaining {
             None => {
                 let text = format!("Group: {name} (node {} pid {pid}) left{reason}", node.0);
                 self.log(Level::Info, text);
@@ -122,51 +123,53 @@ impl Peers {
                     self.set_processes(now, key, Processes::CPG, false);
                 }
             }
-            Some(_) if node == own.node => {
+            Some(_) if node == local.node => {
                 self.log(Level::Warning, format!("Group: duplicate local pid {pid} left{reason}"));
             }
-            Some(rival) => {
+            Some(remaining) => {
                 let text = format!(
                     "Group: {name} (node {}) duplicate pid {pid} left{reason} ({} remains)",
-                    node.0, rival.pid
+                    node.0, remaining.pid
                 );
                 self.log(Level::Warning, text);
             }
         }
     }
 
-    /// A node is in the group. Where quorum calls it lost, it may be joining, or
-    /// these are its last messages; for longer than a minute it is neither.
-    fn in_group(&mut self, now: Now, key: PeerKey) {
+    /// Marks a node's daemon as online. If quorum reports the node as lost, it may be about to
+    /// rejoin, or these may be its last messages. Neither explains a conflict that lasts longer
+    /// than a minute.
+    fn on_process_present(&mut self, now: Now, key: PeerKey) {
         let Some(key) = self.set_processes(now, key, Processes::CPG, true) else { return };
         let Some(peer) = self.entries.get_mut(&key) else { return };
-        if peer.state != Some(State::Lost) {
+        if peer.state != Some(MembershipState::Lost) {
             return;
         }
-        let since = *peer.contradicted_since.get_or_insert(now.mono);
-        if now.mono.since(since) > CONTRADICTION_MAX {
+        let since = *peer.lost_in_group_since.get_or_insert(now.mono);
+        if now.mono.since(since) > MAX_LOST_IN_GROUP {
             let text =
                 format!("Node {} is in the process group but was believed offline", peer.number());
             self.log(Level::Warning, text);
-            self.set_state(now, key, State::Member, 0);
+            self.set_state(now, key, MembershipState::Member, 0);
         }
     }
 
-    /// Quorum's view of the ring `membership`: its members are members, and
-    /// those that were seen before and are not in it are lost.
-    pub fn view(&mut self, now: Now, members: &[Node], membership: u64) {
+    /// Applies a quorum notification for the ring with sequence number `ring_seq`. The listed nodes
+    /// become members, and all others that have a state become lost.
+    #[deprecated = "later:view=apply_quorum_view"]
+    pub fn view(&mut self, now: Now, members: &[Node], ring_seq: u64) {
         for peer in self.entries.values_mut() {
             peer.last_seen = 0;
         }
         for node in members {
             let key = self.get(node.0, None);
-            self.set_state(now, key, State::Member, membership);
+            self.set_state(now, key, MembershipState::Member, ring_seq);
         }
-        let unseen = self.entries.iter().filter(|(_, peer)| peer.last_seen != membership);
+        let unseen = self.entries.iter().filter(|(_, peer)| peer.last_seen != ring_seq);
         for key in unseen.map(|(key, _)| *key).collect::<Vec<_>>() {
             let Some(peer) = self.entries.get(&key) else { continue };
             if peer.state.is_some() {
-                self.set_state(now, key, State::Lost, membership);
+                self.set_state(now, key, MembershipState::Lost, ring_seq);
             } else {
                 let (label, number) = (peer.label(), peer.number());
                 let text = format!("State of node {label}[{number}] is still unknown");

@@ -1,13 +1,12 @@
-//! What a daemon knows of the other nodes.
+//! The peer cache: the ID, name and state of each node that a daemon knows.
 //!
-//! Entries come from the membership daemon's node list, from its views and
-//! group changes, from messages, and from the CIB. Each may know a node by its
-//! number, by its name, or by both, and they may contradict each other; the
-//! rules for that are in `find`. Entries have keys of their own, as neither
-//! number nor name is unique while an administrator renames or renumbers nodes.
+//! Entries come from Corosync's node list, quorum notifications, CPG membership changes, messages
+//! and the CIB. Each source may identify a node by ID, by name or by both, and the sources may
+//! contradict each other. The `find` module resolves that. Entries have their own keys, because
+//! neither ID nor name is unique while an administrator renames or renumbers nodes.
 //!
-//! Every change that an owner may care for becomes a [`PeerEvent`], with the
-//! entry as it was then: it may be gone when the event is handled.
+//! Every change is queued as a [`PeerEvent`]. An event carries a copy of the entry, which may have
+//! been removed by the time the event is handled.
 
 mod cib;
 mod find;
@@ -23,21 +22,19 @@ pub use cib::{ConfiguredNode, Known, RemoteNode};
 pub use find::name_from_nodelist;
 pub use group::{Leaving, Member, Reason};
 
-/// An entry, for as long as it lives; never used again.
+/// Identifies an entry of the cache. Keys are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PeerKey(u64);
 
-/// Whether a node is in the membership.
+/// Whether a node is a cluster member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
-    /// It is.
+pub enum MembershipState {
     Member,
-    /// It was.
     Lost,
 }
 
-impl State {
-    /// The word in logs and messages.
+impl MembershipState {
+    /// The name used in logs and messages.
     pub fn name(self) -> &'static str {
         match self {
             Self::Member => "member",
@@ -46,44 +43,32 @@ impl State {
     }
 }
 
-/// Which of a node's processes are known to run, by the reference's bits.
+/// The daemons that are known to run on a node, with upstream's `crm_proc_flag` values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Processes(pub u32);
 
+bitflags::bitflags! {
+    impl Processes: u32 {
+        /// The peer of the local daemon is in the process group.
+        const CPG = 0x0400_0000;
+        const EXECD = 0x10;
+        const BASED = 0x100;
+        const CONTROLD = 0x200;
+        const ATTRD = 0x1000;
+        const SCHEDULERD = 0x1_0000;
+        const FENCED = 0x10_0000;
+        const _ = !0;
+    }
+}
+
 impl Processes {
-    /// The daemon's counterpart is in its process group.
-    pub const CPG: Self = Self(0x0400_0000);
-    /// The executor.
-    pub const EXECD: Self = Self(0x10);
-    /// The CIB manager.
-    pub const BASED: Self = Self(0x100);
-    /// The controller.
-    pub const CONTROLD: Self = Self(0x200);
-    /// The attribute manager.
-    pub const ATTRD: Self = Self(0x1000);
-    /// The scheduler.
-    pub const SCHEDULERD: Self = Self(0x1_0000);
-    /// The fencer.
-    pub const FENCED: Self = Self(0x10_0000);
-
-    /// Whether all of `other` are among them.
+    // COMPAT: Processes::has => Processes::contains
     pub fn has(self, other: Self) -> bool {
-        self.0 & other.0 == other.0
+        self.contains(other)
     }
 
-    /// These and `other`.
-    #[must_use]
-    pub fn with(self, other: Self) -> Self {
-        Self(self.0 | other.0)
-    }
-
-    /// These without `other`.
-    #[must_use]
-    pub fn without(self, other: Self) -> Self {
-        Self(self.0 & !other.0)
-    }
-
-    fn text(self) -> &'static str {
+    /// The name of a single flag, for log messages.
+    fn name(self) -> &'static str {
         let known = [
             (Self::CPG, "corosync-cpg"),
             (Self::EXECD, "pacemaker-execd"),
@@ -97,107 +82,107 @@ impl Processes {
     }
 }
 
-/// A node, as far as it is known.
+/// A cluster node or Pacemaker Remote node. Each optional field is `None` until it is known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Peer {
-    /// Its number, once it is known; never of a remote node.
+    /// The Corosync node ID. A remote node has none.
     pub node: Option<Node>,
-    /// Its name, once it is known.
     pub name: Option<String>,
-    /// Its id in the CIB: the number in decimal, the name of a remote node.
+    /// The ID in the CIB: the Corosync node ID in decimal, or the name of a remote node.
     pub uuid: Option<String>,
-    /// Whether it is in the membership, if that was ever said.
-    pub state: Option<State>,
-    /// Its processes.
+    pub state: Option<MembershipState>,
     pub processes: Processes,
-    /// Sequence number of the last ring in which quorum saw it.
+    /// The sequence number of the latest ring, if quorum has reported the node as a member of it.
     pub last_seen: u64,
     /// When it became a member.
     pub when_member: Option<Wall>,
-    /// When its process joined the group.
+    /// When its daemon joined the process group.
     pub when_online: Option<Wall>,
-    /// When its process last left the group.
+    /// When its daemon last left the process group.
     pub when_offline: Option<Mono>,
     /// The cluster node that hosts the connection to a remote node.
     pub host: Option<String>,
     /// When `host` last changed.
     pub host_since: Option<Mono>,
-    /// It runs Pacemaker Remote instead of being in the ring.
+    /// Whether it is a Pacemaker Remote node.
     pub remote: bool,
-    /// Since when it is in the group while quorum calls it lost.
-    contradicted_since: Option<Mono>,
+    /// Since when it has been in the process group although quorum reports it as lost.
+    lost_in_group_since: Option<Mono>,
 }
 
 impl Peer {
-    /// In the membership, and its process in the group.
+    /// Whether the node is a cluster member and its daemon is in the process group.
     pub fn is_active(&self) -> bool {
-        !self.remote && self.state == Some(State::Member) && self.processes.has(Processes::CPG)
+        !self.remote
+            && self.state == Some(MembershipState::Member)
+            && self.processes.contains(Processes::CPG)
     }
 
     fn is_named(&self, name: &str) -> bool {
         self.name.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(name))
     }
 
+    /// The Corosync node ID, or 0 if it is unknown.
     fn number(&self) -> u32 {
         self.node.map_or(0, |node| node.0)
     }
 
-    /// For logs.
+    /// The name for log messages.
     fn label(&self) -> &str {
         self.name.as_deref().unwrap_or("(unknown)")
     }
 }
 
-/// What has changed.
+/// A change of the cache. `peer` is a copy of the entry after the change, and `last` is the
+/// previous value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PeerEvent {
-    /// A name is known, or another one.
+    /// The node's name was learned or has changed.
     Named {
-        /// The entry.
         key: PeerKey,
-        /// As it is now.
         peer: Peer,
     },
-    /// Membership has changed.
+    /// The node's membership state has changed.
     State {
-        /// The entry.
         key: PeerKey,
-        /// As it is now.
         peer: Peer,
         /// What it was.
-        last: Option<State>,
+        last: Option<MembershipState>,
     },
-    /// Processes have started or ended.
+    /// Daemons on the node have come online or gone offline.
     Processes {
-        /// The entry.
         key: PeerKey,
-        /// As it is now.
         peer: Peer,
         /// What they were.
         last: Processes,
     },
-    /// An entry is gone.
+    /// The entry was removed.
     Removed {
-        /// What it was.
         peer: Peer,
     },
-    /// Something for the log.
     Log {
-        /// How important it is.
         level: Level,
-        /// What.
         text: String,
     },
 }
 
-/// All nodes that a daemon knows of.
+/// Why Corosync's node list cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NodelistError {
+    #[error("Nodes {first} and {second} share the same name '{name}'")]
+    DuplicateName { first: u32, second: u32, name: String },
+}
+
+/// All nodes that a daemon knows.
 #[derive(Clone, Debug)]
+#[deprecated = "later:Peers=PeerCache"]
 pub struct Peers {
+    /// The cluster nodes.
     entries: BTreeMap<PeerKey, Peer>,
-    /// Under their names in lower case.
+    /// The Pacemaker Remote nodes, by lowercase name.
     remotes: BTreeMap<String, (PeerKey, Peer)>,
     configured: Vec<ConfiguredNode>,
-    /// Names by the membership daemon's node list.
+    /// Corosync's node list: names by node ID.
     nodelist: BTreeMap<u32, Option<String>>,
     next_key: u64,
     reaping: bool,
@@ -205,9 +190,8 @@ pub struct Peers {
 }
 
 impl Peers {
-    /// Nobody is known. With `reaping` a node that is lost is forgotten, and
-    /// being in the group makes a node a member; the controller alone works
-    /// without.
+    /// Creates an empty cache. With `reaping`, a node in the process group is a member, and a lost
+    /// node is removed. All daemons except the controller use that [MSG-9].
     pub fn new(reaping: bool) -> Self {
         Self {
             entries: BTreeMap::new(),
@@ -220,38 +204,39 @@ impl Peers {
         }
     }
 
-    /// What has changed, in order.
+    /// Takes the oldest queued event.
     pub fn poll_event(&mut self) -> Option<PeerEvent> {
         self.events.pop_front()
     }
 
-    /// The entry under a key.
     pub fn peer(&self, key: PeerKey) -> Option<&Peer> {
         self.entries.get(&key).or_else(|| self.remote_by_key(key))
     }
 
-    /// All nodes of the ring, in the order in which they became known.
+    /// All cluster nodes, in the order in which their entries were created.
     pub fn iter(&self) -> impl Iterator<Item = (PeerKey, &Peer)> {
         self.entries.iter().map(|(key, peer)| (*key, peer))
     }
 
-    /// How many nodes are active.
+    /// The number of active nodes.
+    #[deprecated = "later:active=active_count"]
     pub fn active(&self) -> usize {
         self.entries.values().filter(|peer| peer.is_active()).count()
     }
 
-    /// Takes the node list of the membership daemon over: numbers and names.
+    /// Adds the IDs and names of Corosync's node list to the cache.
     ///
     /// # Errors
-    /// Two nodes share a name: the daemon must end (exit 100), as it could fence
-    /// the wrong one. The list is taken over up to there.
-    pub fn set_nodelist(&mut self, list: &[(Node, Option<String>)]) -> Result<(), String> {
+    /// Two nodes share a name. A daemon that is starting must exit with status 100, because it
+    /// could fence the wrong node [MSG-7]. The nodes before the duplicate have been added.
+    pub fn load_nodelist(&mut self, list: &[(Node, Option<String>)]) -> Result<(), NodelistError> {
         self.nodelist = list.iter().map(|(node, name)| (node.0, name.clone())).collect();
         for (node, name) in list {
             if let Some(name) = name
-                && let Some(other) = self.other_of_name(*node, name)
+                && let Some(other) = self.other_id_with_name(*node, name)
             {
-                return Err(format!("Nodes {} and {} share the same name '{name}'", other, node.0));
+                let name = name.clone();
+                return Err(NodelistError::DuplicateName { first: other, second: node.0, name });
             }
             // A node keeps its name until it sends under the new one.
             let is_named = self.iter().any(|(_, it)| it.node == Some(*node) && it.name.is_some());
@@ -260,17 +245,22 @@ impl Peers {
         Ok(())
     }
 
-    /// The name that the node list gives to a number.
+    // COMPAT: Peers::set_nodelist => Peers::load_nodelist
+    pub fn set_nodelist(&mut self, list: &[(Node, Option<String>)]) -> Result<(), String> {
+        self.load_nodelist(list).map_err(|error| error.to_string())
+    }
+
+    /// The name that the node list gives to a node ID.
     pub fn listed_name(&self, node: Node) -> Option<&str> {
         self.nodelist.get(&node.0).and_then(Option::as_deref)
     }
 
-    fn other_of_name(&self, node: Node, name: &str) -> Option<u32> {
+    fn other_id_with_name(&self, node: Node, name: &str) -> Option<u32> {
         let mut others = self.entries.values().filter(|peer| peer.is_named(name));
         others.find_map(|peer| peer.node.filter(|other| *other != node)).map(|other| other.0)
     }
 
-    /// Processes of a node have started or ended. `None` if the entry is gone now.
+    /// Marks daemons on a node as online or offline. Returns `None` if the entry no longer exists.
     pub fn set_processes(
         &mut self,
         now: Now,
@@ -280,53 +270,53 @@ impl Peers {
     ) -> Option<PeerKey> {
         let peer = self.entries.get_mut(&key)?;
         let last = peer.processes;
-        peer.processes = if running { last.with(which) } else { last.without(which) };
+        peer.processes = if running { last | which } else { last - which };
         if peer.processes == last {
             return Some(key);
         }
-        let cpg = peer.processes.has(Processes::CPG);
+        let cpg = peer.processes.contains(Processes::CPG);
         peer.when_online = cpg.then_some(now.wall);
-        if last.has(Processes::CPG) && !cpg {
+        if last.contains(Processes::CPG) && !cpg {
             peer.when_offline = Some(now.mono);
         }
-        let word = if running { "online" } else { "offline" };
+        let status = if running { "online" } else { "offline" };
         let (label, number) = (peer.label().to_string(), peer.number());
         let snapshot = peer.clone();
-        self.log(Level::Info, format!("Node {label}[{number}]: {} is now {word}", which.text()));
+        self.log(Level::Info, format!("Node {label}[{number}]: {} is now {status}", which.name()));
         self.events.push_back(PeerEvent::Processes { key, peer: snapshot, last });
         if !self.reaping {
             return Some(key);
         }
-        let state = if cpg { State::Member } else { State::Lost };
+        let state = if cpg { MembershipState::Member } else { MembershipState::Lost };
         self.set_state(now, key, state, 0)
     }
 
-    /// A node is a member, seen in the ring `membership` (0: not by quorum), or
-    /// is one no more. `None` if the entry is gone now.
+    /// Sets a node's membership state. `ring_seq` identifies the ring for which quorum reported it,
+    /// and is 0 for other sources. Returns `None` if the entry no longer exists.
     pub fn set_state(
         &mut self,
         now: Now,
         key: PeerKey,
-        state: State,
-        membership: u64,
+        state: MembershipState,
+        ring_seq: u64,
     ) -> Option<PeerKey> {
         let peer = self.entries.get_mut(&key)?;
         let (node, name) = (peer.number(), peer.name.clone());
-        let changed = note_state(peer, now, state, membership);
+        let changed = apply_state(peer, now, state, ring_seq);
         if let Some(last) = changed {
-            self.tell_state(key, self.entries[&key].clone(), last);
-            if self.reaping && state != State::Member {
-                self.forget(node, name.as_deref());
+            self.report_state_change(key, self.entries[&key].clone(), last);
+            if self.reaping && state != MembershipState::Member {
+                self.remove_inactive(node, name.as_deref());
             }
         }
         self.entries.contains_key(&key).then_some(key)
     }
 
-    fn tell_state(&mut self, key: PeerKey, peer: Peer, last: Option<State>) {
-        let state = peer.state.map_or("unknown", State::name);
-        let was = last.map_or("unknown", State::name);
+    fn report_state_change(&mut self, key: PeerKey, peer: Peer, last: Option<MembershipState>) {
+        let state = peer.state.map_or("unknown", MembershipState::name);
+        let previous = last.map_or("unknown", MembershipState::name);
         let text = format!(
-            "Node {} state is now {state} | nodeid={} previous={was}",
+            "Node {} state is now {state} | nodeid={} previous={previous}",
             peer.label(),
             peer.number(),
         );
@@ -334,18 +324,18 @@ impl Peers {
         self.events.push_back(PeerEvent::State { key, peer, last });
     }
 
-    /// Removes the entries of a node that are not active: those with its number,
-    /// or, when that is 0, those with its name. Returns how many.
-    pub fn forget(&mut self, node: u32, name: Option<&str>) -> usize {
+    /// Removes the inactive entries that have this node ID or, if that is 0, this name. Returns the
+    /// number of removed entries.
+    pub fn remove_inactive(&mut self, node: u32, name: Option<&str>) -> usize {
         let matches = |peer: &Peer| match (node, name) {
             (0, Some(name)) => peer.is_named(name),
             (0, None) => peer.name.is_none(),
             _ => peer.number() == node,
         };
-        let gone = self.entries.extract_if(.., |_, peer| matches(peer) && !peer.is_active());
-        let gone: Vec<Peer> = gone.map(|(_, peer)| peer).collect();
-        let count = gone.len();
-        for peer in gone {
+        let removed = self.entries.extract_if(.., |_, peer| matches(peer) && !peer.is_active());
+        let removed: Vec<Peer> = removed.map(|(_, peer)| peer).collect();
+        let count = removed.len();
+        for peer in removed {
             let (label, number) = (peer.label(), peer.number());
             let text = format!("Removed node {label}[{number}] from the membership cache");
             self.log(Level::Notice, text);
@@ -370,18 +360,23 @@ impl Peers {
     }
 }
 
-/// The state before, if it has changed.
-fn note_state(peer: &mut Peer, now: Now, state: State, membership: u64) -> Option<Option<State>> {
-    if state == State::Member {
-        peer.contradicted_since = None;
-        if membership > 0 {
-            peer.last_seen = membership;
+/// Updates a peer's membership state, and returns the previous one if it has changed.
+fn apply_state(
+    peer: &mut Peer,
+    now: Now,
+    state: MembershipState,
+    ring_seq: u64,
+) -> Option<Option<MembershipState>> {
+    if state == MembershipState::Member {
+        peer.lost_in_group_since = None;
+        if ring_seq > 0 {
+            peer.last_seen = ring_seq;
         }
     }
     if peer.state == Some(state) {
         return None;
     }
-    peer.when_member = (state == State::Member).then_some(now.wall);
+    peer.when_member = (state == MembershipState::Member).then_some(now.wall);
     Some(peer.state.replace(state))
 }
 

@@ -1,3 +1,5 @@
+//! Membership changes, and the resolution of node IDs and names in the peer cache.
+
 use super::*;
 
 const NOW: Now = Now { mono: Mono(0), wall: Wall(7), utc_offset_s: 0 };
@@ -18,7 +20,7 @@ fn list(nodes: &[(u32, &str)]) -> Vec<(Node, Option<String>)> {
     nodes.iter().map(|(node, name)| (Node(*node), Some((*name).to_string()))).collect()
 }
 
-/// One line an event.
+/// Drains the events and describes each in one line.
 fn events(peers: &mut Peers) -> Vec<String> {
     std::iter::from_fn(|| peers.poll_event())
         .filter_map(|event| match event {
@@ -37,16 +39,16 @@ fn events(peers: &mut Peers) -> Vec<String> {
         .collect()
 }
 
-fn two(reaping: bool) -> Peers {
+fn two_nodes(reaping: bool) -> Peers {
     let mut peers = Peers::new(reaping);
-    peers.set_nodelist(&list(&[(1, "n1"), (2, "n2")])).expect("unique names");
+    peers.load_nodelist(&list(&[(1, "n1"), (2, "n2")])).expect("unique names");
     assert_eq!(events(&mut peers), ["named n1", "named n2"]);
     peers
 }
 
 #[test]
 fn who_is_in_the_group_is_a_member_and_forgotten_when_it_leaves() {
-    let mut peers = two(true);
+    let mut peers = two_nodes(true);
     let own = member(1, 10);
     assert!(peers.group_changed(
         NOW,
@@ -65,29 +67,29 @@ fn who_is_in_the_group_is_a_member_and_forgotten_when_it_leaves() {
 
 #[test]
 fn a_second_process_of_a_node_does_not_take_the_first_along() {
-    let mut peers = two(true);
-    let (own, theirs) = (member(1, 10), member(2, 20));
-    let all = [own, member(1, 11), theirs, member(2, 21)];
+    let mut peers = two_nodes(true);
+    let (own, peer) = (member(1, 10), member(2, 20));
+    let all = [own, member(1, 11), peer, member(2, 21)];
     assert!(peers.group_changed(NOW, own, &all, &[], &[]));
     events(&mut peers);
     let gone = [left(1, 11, Reason::ProcessDown), left(2, 21, Reason::ProcessDown)];
-    assert!(peers.group_changed(NOW, own, &[own, theirs], &gone, &[]));
+    assert!(peers.group_changed(NOW, own, &[own, peer], &gone, &[]));
     assert_eq!(events(&mut peers), [""; 0]);
     assert_eq!(peers.active(), 2);
 }
 
 #[test]
 fn who_is_not_among_the_members_was_evicted() {
-    let mut peers = two(true);
+    let mut peers = two_nodes(true);
     let own = member(1, 10);
     assert!(!peers.group_changed(NOW, own, &[member(2, 20)], &[], &[]));
-    // Another process of this node is not this process.
+    // Another process on the local node does not count as the local process.
     assert!(!peers.group_changed(NOW, own, &[member(1, 11)], &[], &[]));
 }
 
 #[test]
 fn quorum_decides_where_lost_nodes_are_kept() {
-    let mut peers = two(false);
+    let mut peers = two_nodes(false);
     let own = member(1, 10);
     assert!(peers.group_changed(NOW, own, &[own, member(2, 20)], &[], &[]));
     assert_eq!(events(&mut peers), ["n1 processes 4000000", "n2 processes 4000000"]);
@@ -97,7 +99,7 @@ fn quorum_decides_where_lost_nodes_are_kept() {
     assert_eq!(events(&mut peers), ["n2 lost"]);
     let key = peers.find(2, None).expect("kept");
     assert!(!peers.peer(key).expect("kept").is_active());
-    // Its process is still in the group: for a minute that may be so.
+    // Its process is still in the group. The conflict is tolerated for a minute.
     for (seconds, expected) in [(1, None), (61, None), (62, Some("n2 member"))] {
         assert!(peers.group_changed(at(seconds), own, &[own, member(2, 20)], &[], &[]));
         let expected: Vec<&str> = expected.into_iter().collect();
@@ -107,7 +109,7 @@ fn quorum_decides_where_lost_nodes_are_kept() {
 
 #[test]
 fn a_node_that_was_never_seen_stays_unknown() {
-    let mut peers = two(false);
+    let mut peers = two_nodes(false);
     peers.view(NOW, &[Node(1)], 4);
     assert_eq!(events(&mut peers), ["n1 member"]);
     let key = peers.find(2, None).expect("listed");
@@ -117,8 +119,11 @@ fn a_node_that_was_never_seen_stays_unknown() {
 #[test]
 fn two_numbers_for_one_name_stop_the_start() {
     let mut peers = Peers::new(false);
-    let refused = peers.set_nodelist(&list(&[(1, "n1"), (2, "N1")]));
-    assert_eq!(refused, Err("Nodes 1 and 2 share the same name 'N1'".into()));
+    let refused = peers.load_nodelist(&list(&[(1, "n1"), (2, "N1")]));
+    assert_eq!(
+        refused.map_err(|error| error.to_string()),
+        Err("Nodes 1 and 2 share the same name 'N1'".into())
+    );
 }
 
 #[test]
@@ -142,7 +147,7 @@ fn number_and_name_that_prove_to_be_one_node_are_merged() {
 
 #[test]
 fn a_renumbered_node_loses_its_old_entry() {
-    let mut peers = two(false);
+    let mut peers = two_nodes(false);
     peers.view(NOW, &[Node(1)], 4);
     events(&mut peers);
     let new = peers.get(5, Some("n2"));
@@ -153,7 +158,7 @@ fn a_renumbered_node_loses_its_old_entry() {
 
 #[test]
 fn an_active_namesake_is_kept_and_the_number_decides() {
-    let mut peers = two(true);
+    let mut peers = two_nodes(true);
     assert!(peers.group_changed(NOW, member(1, 1), &[member(1, 1), member(2, 2)], &[], &[]));
     events(&mut peers);
     let second = peers.get(5, Some("n2"));
@@ -164,7 +169,7 @@ fn an_active_namesake_is_kept_and_the_number_decides() {
 
 #[test]
 fn another_name_for_a_number_is_reported_and_not_taken_over() {
-    let mut peers = two(true);
+    let mut peers = two_nodes(true);
     let key = peers.get(2, Some("x"));
     let text = "crit Node 'x' and 'n2' share the same cluster nodeid 2: assuming 'x' is correct";
     assert_eq!(events(&mut peers), [text]);
@@ -173,10 +178,10 @@ fn another_name_for_a_number_is_reported_and_not_taken_over() {
 
 #[test]
 fn a_node_is_renamed_by_its_own_message_and_not_by_the_node_list() {
-    let mut peers = two(true);
+    let mut peers = two_nodes(true);
     let name =
         |peers: &mut Peers| peers.find(2, None).and_then(|key| peers.peer(key)?.name.clone());
-    peers.set_nodelist(&[(Node(2), Some("m2".into()))]).expect("unique names");
+    peers.load_nodelist(&[(Node(2), Some("m2".into()))]).expect("unique names");
     assert_eq!((name(&mut peers).as_deref(), events(&mut peers)), (Some("n2"), Vec::new()));
     peers.sender(2, Some("n1"));
     assert_eq!(name(&mut peers).as_deref(), Some("n2"), "that name is taken");
@@ -202,9 +207,12 @@ fn remote_nodes_follow_the_cib_and_are_never_active() {
     let mut peers = Peers::new(true);
     peers.get(0, Some("r1"));
     events(&mut peers);
-    peers.set_remotes(NOW, &[remote("r1", Some(State::Member)), remote("r2", None)]);
+    peers.set_remotes(NOW, &[remote("r1", Some(MembershipState::Member)), remote("r2", None)]);
     assert_eq!(events(&mut peers), ["removed r1", "named r1", "r1 member", "named r2"]);
-    peers.set_remotes(NOW, &[remote("R1", Some(State::Lost)), remote("r1", Some(State::Member))]);
+    peers.set_remotes(
+        NOW,
+        &[remote("R1", Some(MembershipState::Lost)), remote("r1", Some(MembershipState::Member))],
+    );
     assert_eq!(events(&mut peers), ["r1 lost", "removed r2"]);
     assert_eq!(peers.active(), 0);
     assert_eq!(peers.name_of("r1").as_deref(), Some("r1"));
@@ -213,7 +221,7 @@ fn remote_nodes_follow_the_cib_and_are_never_active() {
 #[test]
 fn nodes_of_the_configuration_are_found_when_they_agree() {
     let node = |uuid: &str, name: &str| ConfiguredNode { uuid: uuid.into(), name: name.into() };
-    let mut peers = two(true);
+    let mut peers = two_nodes(true);
     peers.set_configured(&[node("1", "n1"), node("7", "n7"), node("8", "n8")]);
     assert!(matches!(peers.known(1, None, false), Some(Known::Peer(_))));
     assert_eq!(peers.known(7, None, false), Some(Known::Configured(node("7", "n7"))));
@@ -224,7 +232,7 @@ fn nodes_of_the_configuration_are_found_when_they_agree() {
     assert_eq!(peers.name_of("nonsense"), None);
 }
 
-/// The tests that find the mutants.
+/// The tests that must detect the mutants.
 #[cfg(debug_assertions)]
 pub(crate) const RULES: &[fn()] = &[
     a_second_process_of_a_node_does_not_take_the_first_along,
