@@ -10,8 +10,8 @@ use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 use crate::Attrs;
 use crate::increment::increased;
 use crate::message::{Message, PROTOCOL, SEVERAL, number};
+use crate::sync_points::Point;
 use crate::update::Task;
-use crate::waits::Point;
 
 /// Held back, also who raised the limit.
 const HELD: u8 = 2;

@@ -1,5 +1,8 @@
 //! The core: what comes in finds its way, what goes out is queued.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use messaging::cpg::{Cluster, Event};
@@ -14,11 +17,11 @@ use sansio::{Core, Mono, NoJob, Now, Outbox};
 use crate::access::AccessChecks;
 use crate::alerts::Alerts;
 use crate::config::Config;
-use crate::delays::Delays;
+use crate::dampening::Delays;
+use crate::election::Writer;
 use crate::restore::Restoration;
+use crate::sync_points::Waits;
 use crate::table::Table;
-use crate::waits::Waits;
-use crate::writer::Writer;
 use crate::writes::Writes;
 
 /// As which client of the CIB manager we are known.

@@ -23,25 +23,23 @@
 
 mod access;
 mod alerts;
+mod cib_notification;
 mod clients;
 mod config;
 mod daemon;
-mod delays;
+mod dampening;
+mod election;
 mod erase;
 mod failures;
 mod increment;
 mod message;
-mod news;
 mod peers;
 mod record;
 mod restore;
+mod sync_points;
 mod table;
-#[cfg(test)]
-mod tests;
 mod update;
 mod updates;
-mod waits;
-mod writer;
 mod writes;
 
 pub use config::{Config, Patterns};

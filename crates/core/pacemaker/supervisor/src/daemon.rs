@@ -1,5 +1,10 @@
 //! The core: its state, and which part handles what.
 
+pub(crate) mod exits;
+mod startup;
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 
 use messaging::cpg::{Cluster, Event, Routed};
@@ -14,7 +19,7 @@ use crate::config::Config;
 use crate::exit;
 use crate::panic::Sbd;
 use crate::probe::{Answer, Probes, Question, Why};
-use crate::ward::{DAEMONS, Ward};
+use crate::subdaemon::{DAEMONS, Ward};
 
 /// Worst case of one handler: some lines and orders for each daemon.
 const OUTBOX: usize = 256;

@@ -20,26 +20,22 @@
 //! Sources: `daemons/pacemakerd` and `lib/common/watchdog.c` of Pacemaker 2.1.5 and
 //! 2.1.9, `pacemakerd(8)`, and Debian's daemon as observed.
 
-mod check;
+mod clients;
 mod config;
 mod daemon;
-mod ends;
+mod launch;
+mod liveness;
 mod panic;
 mod probe;
 mod record;
-mod requests;
-mod search;
-mod start;
-mod stop;
-#[cfg(test)]
-mod tests;
-mod ward;
+mod shutdown;
+mod subdaemon;
 
 pub use config::Config;
 pub use daemon::Supervisor;
 pub use panic::PanicAction;
 pub use probe::is_refused_for_memory;
-pub use ward::{DAEMONS, Role};
+pub use subdaemon::{DAEMONS, Role};
 
 /// The service's name.
 pub const SERVICE: &str = "pacemakerd";

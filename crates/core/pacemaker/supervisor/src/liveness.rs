@@ -5,10 +5,10 @@ use std::time::Duration;
 use sansio::Now;
 use sansio::edge::{Credentials, Level, ProcessOrder};
 
+use crate::daemon::exits::MOST_ENDS;
 use crate::daemon::{Supervisor, Timer};
-use crate::ends::MOST_ENDS;
 use crate::probe::{Answer, Question, Why, is_refused_for_memory};
-use crate::ward::State;
+use crate::subdaemon::State;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// One that has not answered so often in a row is killed.

@@ -6,7 +6,7 @@ use sansio::Now;
 use sansio::edge::{Conn, Launch, Level, Output, ProcessId, ProcessOrder};
 
 use crate::daemon::{Phase, Supervisor};
-use crate::ward::State;
+use crate::subdaemon::State;
 
 /// Names the folder of a daemon's flight recording.
 const RECORDING: &str = "SYSTOLE_RECORDING";

@@ -9,7 +9,7 @@ use crate::daemon::{Phase, Supervisor, Timer};
 use crate::exit;
 use crate::panic::Sbd;
 use crate::probe::{Answer, Question, Why};
-use crate::ward::State;
+use crate::subdaemon::State;
 
 /// How often one that runs and does not answer is asked before it is adopted all
 /// the same.

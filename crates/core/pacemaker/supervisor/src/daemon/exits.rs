@@ -8,7 +8,7 @@ use sansio::{Now, mutant};
 
 use crate::daemon::{Phase, Supervisor, Timer};
 use crate::probe::{Answer, Why};
-use crate::ward::{CONTROLLER, State};
+use crate::subdaemon::{CONTROLLER, State};
 
 /// After so many ends of a daemon it is not started again.
 pub(crate) const MOST_ENDS: u32 = 100;

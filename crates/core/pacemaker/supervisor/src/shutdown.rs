@@ -8,7 +8,7 @@ use sansio::edge::{Level, Output, ProcessId, ProcessOrder};
 
 use crate::daemon::{Phase, Supervisor, Timer};
 use crate::exit;
-use crate::ward::{CONTROLLER, State};
+use crate::subdaemon::{CONTROLLER, State};
 
 /// How long a daemon has. The controller has all the time it needs: it stops
 /// resources.
