@@ -1,4 +1,4 @@
-//! Access control for requests of users other than root and the cluster user.
+//! Access control for requests of users other than root and the cluster user [ATTR-18].
 //!
 //! Values change in memory on all nodes before the writer sends them to the CIB, so the CIB's ACLs
 //! would come too late. The node that receives a request therefore asks the CIB manager first, with
@@ -9,166 +9,211 @@
 use std::collections::BTreeMap;
 
 use cib::{CallOptions, Operation};
-use messaging::ipc::Text;
 use pcmk_proto::cib::session::Call;
 use pcmk_types::codes::{ExitCode, LegacyCode};
 use pcmk_types::secret::is_secret;
 use sansio::Now;
-use sansio::edge::{Conn, Level};
+use sansio::edge::Level;
 
-use crate::Attrs;
-use crate::message::Message;
-use crate::update::Update;
-use crate::writes::EACCES;
+use crate::batch::Batch;
+use crate::cib_link::{CibLink, EACCES};
+use crate::failures::failure_attributes;
+use crate::message::{Message, Task};
+use crate::outputs::Outputs;
+use crate::request::Resolver;
+use crate::sync_points::ReplyTo;
+use crate::table::{Attribute, AttributeTable};
+use crate::update::{CLUSTER_USER, Update};
 
-const CLUSTER_USER: &str = "hacluster";
-/// Requests that may wait for the CIB manager's decision.
+/// The most requests that may wait for the CIB manager's decision.
 const MAX_PENDING: usize = 1000;
 
-/// A client's request that waits for the CIB manager's decision.
+/// Why a restricted user's request is refused.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub(crate) enum AccessError {
+    #[error("the limit of {MAX_PENDING} pending access checks is reached")]
+    TooManyPending,
+    #[error("the CIB manager is not available to check access")]
+    CibUnavailable,
+    #[error("{}", LegacyCode(*.rc).text())]
+    DryRunFailed { rc: i32 },
+}
+
+impl AccessError {
+    /// The status with which the request is acknowledged.
+    pub(crate) fn status(self) -> ExitCode {
+        match self {
+            Self::DryRunFailed { rc: EACCES } => ExitCode::INSUFFICIENT_PRIV,
+            Self::DryRunFailed { .. } | Self::TooManyPending => ExitCode::TEMPFAIL,
+            Self::CibUnavailable => ExitCode::DISCONNECT,
+        }
+    }
+}
+
+/// A request that must not be executed.
 #[derive(Clone, Debug)]
-struct PendingRequest {
-    conn: Conn,
-    text: Text,
-    message: Message,
+pub(crate) struct Denial {
+    pub(crate) reply_to: ReplyTo,
+    pub(crate) user: String,
+    pub(crate) error: AccessError,
 }
 
-/// The pending requests, by the number of their CIB call.
-#[derive(Clone, Debug, Default)]
+/// The requests that wait for the CIB manager's decision.
+#[derive(Clone, Debug)]
 pub(crate) struct AccessChecks {
-    pending: BTreeMap<i32, PendingRequest>,
+    /// By the call ID of their dry run.
+    pending: BTreeMap<i32, (ReplyTo, Message)>,
+    /// Makes the values of the dry runs unique.
+    seed: u64,
 }
 
-/// Whether ACLs can apply to this user.
-pub(crate) fn is_restricted(user: &str) -> bool {
-    !["", "root", CLUSTER_USER].contains(&user)
-}
+impl AccessChecks {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self { pending: BTreeMap::new(), seed }
+    }
 
-impl Attrs {
-    /// Executes a client's request, after an access check if it needs one.
-    pub(crate) fn authorize(&mut self, now: Now, conn: Conn, text: &Text, mut message: Message) {
-        let user = message.attr("attr_user").unwrap_or_default().to_owned();
-        if self.config.stand_alone || !is_restricted(&user) {
-            return self.request(now, conn, text, message);
-        }
-        let targets = match message.task() {
-            Some("update" | "update-both" | "update-delay") => self.update_targets(&mut message),
-            Some("clear-failure") => self.failure_targets(&message),
-            Some("peer-remove") => self.removal_targets(&message),
-            // Only a user who may change a secret may read it here.
-            Some("query") if self.has_secret(message.attr("attr_name").unwrap_or_default()) => {
-                let name = message.attr("attr_name").map(str::to_owned);
-                self.existing_values(name.iter(), None)
-            }
-            _ => return self.request(now, conn, text, message),
-        };
-        if targets.is_empty() {
-            // Broadcasting it could still affect an update that is in flight.
-            return self.acknowledge(conn, text, ExitCode::INDETERMINATE);
-        }
-        if self.access.pending.len() >= MAX_PENDING {
-            let why = format!("the limit of {MAX_PENDING} pending access checks is reached");
-            return self.deny(conn, text, &user, &why, ExitCode::TEMPFAIL);
+    /// Starts a dry run that writes all `targets` in the name of the request's user.
+    pub(crate) fn start(
+        &mut self,
+        now: Now,
+        cib: &mut CibLink,
+        resolver: Resolver<'_>,
+        targets: &[Update],
+        reply_to: ReplyTo,
+        request: Message,
+    ) -> Result<(), Denial> {
+        let user = user_of(&request);
+        let deny = |error| Denial { reply_to, user: user.to_owned(), error };
+        if self.pending.len() >= MAX_PENDING {
+            return Err(deny(AccessError::TooManyPending));
         }
         // Writing the present value changes nothing and needs no permission, so the dry run uses a
         // value that the CIB cannot have.
-        let value = format!("access-check-{:x}-{:x}", self.config.seed, now.mono.0);
-        let modification = self.trial_write(&targets, &value);
+        let value = format!("access-check-{:x}-{:x}", self.seed, now.mono.0);
+        let modification = dry_run_modification(resolver, targets, &value);
         let call = Call {
             section: Some("status"),
             options: CallOptions::CAN_CREATE.with(CallOptions::DRY_RUN),
-            user: Some(&user),
+            user: Some(user),
             data: Some(&modification),
             ..Call::new(Operation::Modify)
         };
-        match self.cib.call(now, call) {
-            Some(call) => {
-                let request = PendingRequest { conn, text: text.clone(), message };
-                self.access.pending.insert(call, request);
-            }
-            None => {
-                let why = "the CIB manager is not available to check access";
-                self.deny(conn, text, &user, why, ExitCode::DISCONNECT);
+        let call_id = cib.call(now, call).ok_or_else(|| deny(AccessError::CibUnavailable))?;
+        self.pending.insert(call_id, (reply_to, request));
+        Ok(())
+    }
+
+    /// Handles the result of a CIB call, or returns `None` if it was not a dry run. A permitted
+    /// request is returned with the cluster user as its user.
+    pub(crate) fn on_result(
+        &mut self,
+        call_id: i32,
+        rc: i32,
+    ) -> Option<Result<(ReplyTo, Message), Denial>> {
+        let (reply_to, mut request) = self.pending.remove(&call_id)?;
+        if rc != 0 {
+            let user = user_of(&request).to_owned();
+            return Some(Err(Denial { reply_to, user, error: AccessError::DryRunFailed { rc } }));
+        }
+        request.set("acl_target", CLUSTER_USER);
+        request.set("attr_user", CLUSTER_USER);
+        for part in request.parts() {
+            request.set_on(part, "attr_user", CLUSTER_USER);
+        }
+        Some(Ok((reply_to, request)))
+    }
+}
+
+/// The user in whose name a request is executed.
+pub(crate) fn user_of(request: &Message) -> &str {
+    request.attr("attr_user").unwrap_or_default()
+}
+
+/// The values that a user must be allowed to write to make this request, or `None` if it needs no
+/// permission.
+pub(crate) fn targets(
+    out: &mut Outputs,
+    resolver: Resolver<'_>,
+    request: &mut Message,
+) -> Option<Vec<Update>> {
+    let table = resolver.table;
+    match request.task()? {
+        Task::Update | Task::UpdateBoth | Task::UpdateDelay => {
+            Some(update_targets(out, resolver, request))
+        }
+        Task::ClearFailure => {
+            let names = failure_attributes(table, request);
+            Some(existing_values(table, names, request.attr("attr_host")))
+        }
+        Task::PeerRemove => Some(removal_targets(resolver, request)),
+        // Only a user who may change a secret may read it here.
+        Task::Query if has_secret(table, request.attr("attr_name").unwrap_or_default()) => {
+            Some(existing_values(table, request.attr("attr_name"), None))
+        }
+        _ => None,
+    }
+}
+
+/// The values that an update sets. A pattern is replaced by its matches, so that the request
+/// cannot reach an attribute that appears while the check is pending.
+fn update_targets(out: &mut Outputs, resolver: Resolver<'_>, request: &mut Message) -> Vec<Update> {
+    if !request.has_children()
+        && request.attr("attr_name").is_none()
+        && request.attr("attr_regex").is_some()
+        && let Err(error) = resolver.expand_pattern(request)
+    {
+        out.log(Level::Warning, format!("Ignoring attribute update: {error}"));
+    }
+    Update::parse_all(request).into_iter().flatten().collect()
+}
+
+/// The values that `peer-remove` deletes. The request also drops the node from the peer cache,
+/// so a node without values still needs the permission to shut it down.
+fn removal_targets(resolver: Resolver<'_>, request: &Message) -> Vec<Update> {
+    let Some(host) = resolver.node_to_remove(request) else { return Vec::new() };
+    let mut targets = existing_values(resolver.table, resolver.table.names(), Some(&host));
+    targets.push(Update::deletion("shutdown", &host));
+    targets
+}
+
+fn has_secret(table: &AttributeTable, name: &str) -> bool {
+    let mut values = table.values_of(name).filter_map(|value| value.current.as_deref());
+    values.any(|value| is_secret(Some(name), value))
+}
+
+/// The values that are set for these attributes on `host`, or on any node.
+fn existing_values<'a>(
+    table: &AttributeTable,
+    names: impl IntoIterator<Item = &'a str>,
+    host: Option<&str>,
+) -> Vec<Update> {
+    let mut targets = Vec::new();
+    for name in names {
+        for value in table.values_of(name).filter(|value| value.current.is_some()) {
+            if host.is_none_or(|host| host.eq_ignore_ascii_case(&value.host)) {
+                targets.push(Update::deletion(name, &value.host));
             }
         }
     }
+    targets
+}
 
-    /// Handles the result of a CIB call if it was an access check, and returns whether it was.
-    pub(crate) fn access_checked(&mut self, now: Now, call: i32, rc: i32) -> bool {
-        let Some(PendingRequest { conn, text, mut message }) = self.access.pending.remove(&call)
-        else {
-            return false;
-        };
-        if rc == 0 {
-            message.set("acl_target", CLUSTER_USER);
-            message.set("attr_user", CLUSTER_USER);
-            for part in message.parts() {
-                message.set_of(part, "attr_user", CLUSTER_USER);
-            }
-            self.request(now, conn, &text, message);
-        } else {
-            let status =
-                if rc == EACCES { ExitCode::INSUFFICIENT_PRIV } else { ExitCode::TEMPFAIL };
-            let user = message.attr("attr_user").unwrap_or_default();
-            self.deny(conn, &text, user, &LegacyCode(rc).text(), status);
+/// The modification of the status section that would set all `targets` to `text`.
+fn dry_run_modification(resolver: Resolver<'_>, targets: &[Update], text: &str) -> String {
+    let mut batch = Batch::default();
+    for target in targets {
+        let existing = resolver.table.get(&target.name).cloned();
+        let attribute = existing.or_else(|| Attribute::from_update(target)).unwrap_or_default();
+        let host = target.host.as_deref().unwrap_or(resolver.cluster.local_name());
+        let mut value = attribute.value_or_unset(host);
+        value.current = Some(text.to_owned());
+        value.remote |= target.remote;
+        // The update would store the ID that it claims for a node whose ID is not known yet.
+        if value.node_id == 0 && target.host.is_some() {
+            value.node_id = target.node_id;
         }
-        true
+        let uuid = resolver.cluster.uuid_of(&value).unwrap_or_else(|| host.to_owned());
+        batch.add(&target.name, &attribute, &uuid, &value);
     }
-
-    fn deny(&mut self, conn: Conn, request: &Text, user: &str, why: &str, status: ExitCode) {
-        let text = format!("Refused a request from user {user} to access node attributes: {why}");
-        self.log(Level::Warning, text);
-        self.acknowledge(conn, request, status);
-    }
-
-    /// The values that an update sets. A pattern is replaced by its matches, so that the request
-    /// cannot reach an attribute that appears while the check is pending.
-    fn update_targets(&mut self, message: &mut Message) -> Vec<Update> {
-        let is_single = message.root().elements().next().is_none();
-        if is_single
-            && message.attr("attr_name").is_none()
-            && let Some(pattern) = message.attr("attr_regex").map(str::to_owned)
-            && let Err(why) = self.expand(&pattern, message)
-        {
-            self.log(Level::Warning, format!("Ignoring attribute update: {why}"));
-        }
-        message.updates().into_iter().flatten().collect()
-    }
-
-    fn has_secret(&self, name: &str) -> bool {
-        let values = self.table.get(name).into_iter().flat_map(|it| it.values.values());
-        values.filter_map(|it| it.current.as_deref()).any(|it| is_secret(Some(name), it))
-    }
-
-    /// The values that `clear-failure` deletes.
-    fn failure_targets(&self, message: &Message) -> Vec<Update> {
-        let names = self.failure_attributes(message);
-        self.existing_values(names.iter(), message.attr("attr_host"))
-    }
-
-    /// The values that `peer-remove` deletes. The request also drops the node from the peer cache,
-    /// so a node without values still needs the permission to shut it down.
-    fn removal_targets(&self, message: &Message) -> Vec<Update> {
-        let Some(host) = self.node_to_remove(message) else { return Vec::new() };
-        let mut targets = self.existing_values(self.table.attributes.keys(), Some(&host));
-        targets.push(Update::deletion("shutdown", &host));
-        targets
-    }
-
-    fn existing_values<'a>(
-        &self,
-        names: impl Iterator<Item = &'a String>,
-        host: Option<&str>,
-    ) -> Vec<Update> {
-        let mut targets = Vec::new();
-        for name in names {
-            let values = self.table.get(name).into_iter().flat_map(|a| a.values.values());
-            for value in values.filter(|value| value.current.is_some()) {
-                if host.is_none_or(|host| host.eq_ignore_ascii_case(&value.host)) {
-                    targets.push(Update::deletion(name, &value.host));
-                }
-            }
-        }
-        targets
-    }
+    batch.modification()
 }

@@ -1,19 +1,14 @@
-//! What happens to the CIB without us.
+//! Decides what a notification from the CIB manager means for the attribute manager.
 
-use cib::{CallOptions, Operation};
-use ha_xml::{Document, NodeRef};
+use ha_xml::NodeRef;
 use pcmk_proto::cib::Incoming;
-use pcmk_proto::cib::session::Call;
-use pcmk_types::FeatureSet;
-use sansio::Now;
-use sansio::edge;
 
-use crate::Attrs;
-use crate::alerts::touches_alerts;
+/// The XPath of the CIB's alert configuration.
+pub(crate) const ALERTS_PATH: &str = "/cib/configuration/alerts";
 
-/// Clients that keep attributes and CIB alike: the cluster's daemons, and tools that
-/// go through us.
-const CAREFUL: [&str; 25] = [
+/// The CIB clients whose changes keep the CIB consistent with the attribute table: the cluster's
+/// daemons, and the tools that change transient attributes through the attribute manager.
+const ATTRIBUTE_AWARE_CLIENTS: [&str; 25] = [
     "attrd",
     "cib",
     "crmd",
@@ -41,91 +36,54 @@ const CAREFUL: [&str; 25] = [
     "crm_failcount",
 ];
 
-/// Parts of the CIB in `cib_change_section`.
-const NODES_OR_STATUS: i64 = 1 | 4;
-const ALERTS: i64 = 2;
+// Bits of a refresh notification's `cib_change_section` field.
+const SECTION_NODES: i64 = 1;
+const SECTION_ALERTS: i64 = 2;
+const SECTION_STATUS: i64 = 4;
 
-impl Attrs {
-    /// Nobody remembers this node's attributes of an earlier life, so the CIB shall not
-    /// either. The DC does it when a node leaves; this one may have been too quick.
-    pub(crate) fn forget_former_life(&mut self, now: Now) {
-        let test = format!("@uname={}", crate::erase::quoted(self.own_name()));
-        self.erase(now, &test, CallOptions::XPATH);
-    }
-
-    /// Asks for the head of the CIB, which says the level.
-    pub(crate) fn ask_level(&mut self, now: Now) {
-        let options = CallOptions::NO_CHILDREN.with(CallOptions::SCOPE_LOCAL);
-        let call = Call { options, ..Call::new(Operation::Query) };
-        self.level_calls.extend(self.cib.call(now, call));
-    }
-
-    pub(crate) fn learn_level(&mut self, rc: i32, message: Option<&Document>) {
-        let cib = message.and_then(|message| Incoming(message.root()).output());
-        let Some(set) = cib.and_then(|cib| cib.attr("crm_feature_set")) else {
-            let text = format!("Could not read the feature set from the CIB | rc={rc}");
-            return self.log(edge::Level::Warning, text);
-        };
-        self.level = FeatureSet::parse(set).min(self.config.feature_limit).max(FeatureSet::LOWEST);
-    }
-
-    /// A notification of the CIB manager.
-    pub(crate) fn cib_changed(&mut self, now: Now, notice: NodeRef<'_>) {
-        let notice = Incoming(notice);
-        if notice.reports_failure() {
-            return;
-        }
-        let patch = notice.patchset();
-        if patch.is_some_and(changes_level) {
-            self.ask_level(now);
-        }
-        if notice.reports_replacement(ALERTS) || patch.is_some_and(touches_alerts) {
-            self.ask_alerts(now);
-        }
-        if let Some(patch) = patch {
-            self.erase_after_patch(now, patch);
-        }
-        if self.leaving || !self.writer.is_us() {
-            return;
-        }
-        if let Some(who) = careless(notice, patch) {
-            let text = format!("Updating all attributes after {who} changed the CIB");
-            self.log(edge::Level::Notice, text);
-            self.write_all(now, false);
-        }
-    }
+pub(crate) fn changes_feature_set(notification: Incoming<'_>) -> bool {
+    let Some(patch) = notification.patchset() else { return false };
+    let root_changes = patch.elements().filter(|change| change.attr("path") == Some("/cib"));
+    let mut lists = root_changes.filter_map(|change| change.child("change-list"));
+    lists.any(|list| list.elements().any(|attr| attr.attr("name") == Some("crm_feature_set")))
 }
 
-/// Who has changed nodes or status without knowing of attributes, if somebody has. A
-/// CIB manager of 2.1.5 does not say whose change it is, but tells when the CIB was
-/// replaced.
-fn careless(notice: Incoming<'_>, patch: Option<NodeRef<'_>>) -> Option<String> {
-    if notice.reports_replacement(NODES_OR_STATUS) {
+pub(crate) fn may_change_alerts(notification: Incoming<'_>) -> bool {
+    notification.reports_replacement(SECTION_ALERTS)
+        || notification.patchset().is_some_and(touches_alerts)
+}
+
+/// [ATTR-10] If the change may have overwritten attributes in the CIB, returns its origin for the
+/// log. The CIB manager of 2.1.5 does not name the client, but it does report replacements.
+pub(crate) fn overwriter(notification: Incoming<'_>) -> Option<String> {
+    if notification.reports_replacement(SECTION_NODES | SECTION_STATUS) {
         return Some("a node join or a replace operation".to_owned());
     }
-    let client = notice.client_name()?;
-    let careful = CAREFUL.iter().any(|name| name.eq_ignore_ascii_case(client));
-    (!careful && patch.is_some_and(touches_nodes_or_status)).then(|| client.to_owned())
+    let client = notification.client_name()?;
+    let is_aware = ATTRIBUTE_AWARE_CLIENTS.iter().any(|name| name.eq_ignore_ascii_case(client));
+    let overwrites = !is_aware && notification.patchset().is_some_and(touches_nodes_or_status);
+    overwrites.then(|| client.to_owned())
 }
 
-/// Whether a patchset of format 2 changes a path below one of these; others cannot
-/// tell.
+/// Only patchsets of format 2 list their paths. Any other is assumed to touch the section.
+fn touches_alerts(patch: NodeRef<'_>) -> bool {
+    patch.attr("format") != Some("2")
+        || patch.elements().filter(|change| change.is("change")).any(|change| {
+            let is_inside = change.attr("path").is_some_and(|path| path.starts_with(ALERTS_PATH));
+            is_inside || change.elements().any(|new| new.is("alerts") || new.is("configuration"))
+        })
+}
+
+/// Only patchsets of format 2 list their paths. Any other is assumed to touch the sections.
 fn touches_nodes_or_status(patch: NodeRef<'_>) -> bool {
     if patch.attr("format") != Some("2") {
         return true;
     }
-    let parts = ["/cib/status", "/cib/configuration/nodes"];
+    let sections = ["/cib/status", "/cib/configuration/nodes"];
     let changes = patch.elements().filter(|change| change.is("change"));
     changes.filter_map(|change| Some((change, change.attr("path")?))).any(|(change, path)| {
-        let below = parts.iter().any(|part| path.starts_with(part));
-        // A whole section may come or go.
-        let section = change.elements().any(|new| new.is("status") || new.is("nodes"));
-        below || section
+        let is_inside = sections.iter().any(|section| path.starts_with(section));
+        // A change that creates a whole section has the path of the section's parent.
+        is_inside || change.elements().any(|new| new.is("status") || new.is("nodes"))
     })
-}
-
-fn changes_level(patch: NodeRef<'_>) -> bool {
-    let heads = patch.elements().filter(|change| change.attr("path") == Some("/cib"));
-    let mut lists = heads.filter_map(|change| change.child("change-list"));
-    lists.any(|list| list.elements().any(|attr| attr.attr("name") == Some("crm_feature_set")))
 }

@@ -1,4 +1,4 @@
-//! What the attribute manager is built from, and its encoding for recordings.
+//! The attribute manager's configuration, and its encoding for flight recordings.
 
 use std::sync::Arc;
 
@@ -7,47 +7,54 @@ use messaging::ipc::{Codec, Users};
 use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 
-/// Reads patterns of clients: extended regular expressions, as the C library has
-/// them. Handed in, as a core cannot ask it.
+/// Matches attribute names against a client's POSIX extended regular expression. The driver
+/// provides it, because a core cannot call the C library.
+#[deprecated = "later:Patterns=PatternMatcher"]
 pub trait Patterns: Send + Sync {
-    /// Those of `names` that match.
+    /// Returns, for each of `names`, whether it matches.
     ///
     /// # Errors
-    /// What is wrong with the pattern.
-    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, String>;
+    /// The pattern is invalid.
+    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, PatternError>;
 }
 
-impl<F: Fn(&str, &[&str]) -> Result<Vec<bool>, String> + Send + Sync> Patterns for F {
-    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, String> {
-        self(pattern, names)
+/// Why a pattern is invalid. The type of the error depends on the matcher.
+pub type PatternError = Box<dyn std::error::Error>;
+
+impl<F, E> Patterns for F
+where
+    F: Fn(&str, &[&str]) -> Result<Vec<bool>, E> + Send + Sync,
+    E: Into<PatternError>,
+{
+    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, PatternError> {
+        self(pattern, names).map_err(Into::into)
     }
 }
 
-/// What a daemon is made from.
 #[derive(Clone)]
 pub struct Config {
-    /// The conversation with the membership daemon.
+    /// The connection to Corosync.
     pub cluster: messaging::cpg::Config,
-    /// Without the CIB: nothing is written there.
+    /// Runs without the CIB: no attribute is written, and no ACL is checked.
     pub stand_alone: bool,
-    /// How texts travel on local connections.
+    /// The codec of all IPC connections.
     pub codec: Codec,
-    /// The cluster's own user.
+    /// The user ID of `hacluster`, if that user exists.
     pub cluster_uid: Option<u32>,
-    /// Makes the ids of clients, which grant nothing.
+    /// Used to generate client IDs. These grant no rights, so they need not be secret.
     pub seed: u64,
-    /// The highest feature set that is spoken.
+    /// The highest feature set that the daemon will follow.
     pub feature_limit: FeatureSet,
-    /// What makes one candidate for the writer older than another.
+    /// Ranks the candidates in the election of the writer.
+    #[deprecated = "later:age=cpu_time"]
     pub age: Arc<dyn ProcessorTime>,
-    /// Reads patterns of clients.
     pub patterns: Arc<dyn Patterns>,
-    /// The names of users.
     pub users: Arc<dyn Users + Send + Sync>,
 }
 
 impl Config {
-    /// The setup for a flight recording, with the argument of [`crate::Attrs::respawned`].
+    /// The setup for a flight recording, with the argument of
+    /// [`crate::AttributeManager::respawned`].
     pub fn encode(&self, respawned: bool) -> Vec<u8> {
         let Self {
             cluster,

@@ -1,135 +1,104 @@
-//! The core: what comes in finds its way, what goes out is queued.
+//! The daemon's core. It routes inputs to the parts that own the state, and coordinates them during
+//! startup, shutdown and changes of the writer. `requests` does that for the requests of clients,
+//! and `peer_messages` for messages from the process group.
 
+mod peer_messages;
+mod requests;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
-
-use messaging::cpg::{Cluster, Event};
-use messaging::ipc::Clients;
-use pcmk_proto::cib::session::{Event as CibEvent, Routed, Session};
-use pcmk_proto::cib::{DIFF_NOTIFY, REFRESH_NOTIFY};
-use pcmk_types::FeatureSet;
-use sansio::cluster::Node;
-use sansio::edge::{self, Daemon, Input, Output};
-use sansio::{Core, Mono, NoJob, Now, Outbox};
+use ha_xml::Document;
+use messaging::cluster::{Destination, Kind, MembershipState, PeerEvent, Processes};
+use messaging::cpg::{self, CONNS};
+use messaging::election;
+use pcmk_proto::cib::Incoming;
+use pcmk_proto::cib::session;
+use sansio::edge::{Daemon, Input, Level, Output};
+use sansio::{Core, Mono, NoJob, Now};
 
 use crate::access::AccessChecks;
 use crate::alerts::Alerts;
+use crate::cib_link::CibLink;
+use crate::cib_notification;
+use crate::clients::IpcServer;
 use crate::config::Config;
-use crate::dampening::Delays;
-use crate::election::Writer;
+use crate::election::{Voter, WriterElection};
+use crate::erase::Eraser;
+use crate::message::{Message, PROTOCOL_ATTRIBUTE, PROTOCOL_VERSION, Task};
+use crate::outputs::Outputs;
+use crate::peers::{ClusterLink, LocalNode};
 use crate::restore::Restoration;
-use crate::sync_points::Waits;
-use crate::table::Table;
-use crate::writes::Writes;
+use crate::table::AttributeTable;
+use crate::writes::{CibWriter, WriteQueue};
 
-/// As which client of the CIB manager we are known.
-const CLIENT: &str = "attrd";
-/// What we want to hear of the CIB. The second is 2.1.5's word that somebody has put
-/// another CIB into the place of ours.
-const NOTICES: &[&str] = &[DIFF_NOTIFY, REFRESH_NOTIFY];
-/// Of one input: each of the clients that there may be gets something.
-const OUTPUTS_MAX: usize = 1 << 16;
-/// Seconds for which the CIB manager may be missing at the start.
-const PATIENCE: u32 = 300;
+/// How often the daemon tries to reach the CIB manager at startup, about once a second.
+const MAX_CIB_ATTEMPTS: u32 = 300;
 
-/// The statuses with which the daemon ends.
-pub(crate) mod exit {
-    pub(crate) const FATAL: u8 = 100;
-    pub(crate) const DISCONNECT: u8 = 102;
+/// The daemon's exit statuses, which tell pacemakerd what to do next.
+#[derive(Clone, Copy)]
+enum Exit {
+    Ok = 0,
+    /// pacemakerd stops the node's cluster services.
+    Fatal = 100,
+    /// pacemakerd respawns the daemon once Corosync is back.
+    Disconnect = 102,
 }
 
-/// This node, once it is in the group.
-#[derive(Clone, Debug)]
-pub(crate) struct Own {
-    pub(crate) node: Node,
-    pub(crate) name: String,
-}
-
-/// The daemon. See the crate's header.
+/// The attribute manager as a sans-I/O core.
+#[deprecated = "later:Attrs=AttributeManager"]
 pub struct Attrs {
-    pub(crate) config: Config,
-    pub(crate) cib: Session,
-    pub(crate) cluster: Cluster,
-    pub(crate) clients: Clients,
-    pub(crate) own: Option<Own>,
-    /// As which version we speak.
-    pub(crate) level: FeatureSet,
-    pub(crate) table: Table,
-    pub(crate) delays: Delays,
-    pub(crate) writer: Writer,
-    pub(crate) writes: Writes,
-    pub(crate) waits: Waits,
-    pub(crate) alerts: Alerts,
-    pub(crate) access: AccessChecks,
-    pub(crate) restoration: Restoration,
-    /// Numbers and names by the membership daemon's list.
-    pub(crate) listed: Vec<(Node, Option<String>)>,
-    pub(crate) leaving: bool,
-    pub(crate) congested: bool,
-    /// Calls whose answer tells the level.
-    pub(crate) level_calls: BTreeSet<i32>,
-    started: bool,
-    pub(crate) out: Outbox<Output<NoJob>>,
-    /// What went to peers, in tests.
-    #[cfg(test)]
-    pub(crate) sent: Vec<(messaging::cluster::Destination, messaging::cluster::Kind, String)>,
+    config: Config,
+    table: AttributeTable,
+    cluster: ClusterLink,
+    cib: CibLink,
+    election: WriterElection,
+    writes: WriteQueue,
+    server: IpcServer,
+    access: AccessChecks,
+    alerts: Alerts,
+    restoration: Restoration,
+    /// Whether startup is still waiting for the first connection to the CIB manager.
+    awaits_cib: bool,
+    is_shutting_down: bool,
+    out: Outputs,
 }
 
 impl Attrs {
-    /// A daemon that looks for the CIB manager first, then for the cluster, and then
-    /// serves.
+    /// Creates a daemon that connects to the CIB manager, then joins its process group, and then
+    /// reports that it is ready.
     pub fn new(config: Config) -> Self {
-        let mut cib = Session::new(
-            config.codec,
-            CLIENT,
-            NOTICES,
-            config.cluster.first_conn + messaging::cpg::CONNS,
-        );
-        let mut cluster = Cluster::new(config.cluster.clone());
-        if config.stand_alone {
-            cluster.start();
-        } else {
-            cib.start();
-        }
-        let mut attrs = Self {
-            cib,
-            cluster,
-            clients: Clients::new(config.codec, config.cluster_uid, config.seed),
-            own: None,
-            level: config.feature_limit.min(FeatureSet::DEFAULT),
-            table: Table::default(),
-            delays: Delays::default(),
-            writer: Writer::default(),
-            writes: Writes::default(),
-            waits: Waits::default(),
-            alerts: Alerts::new(
-                config.codec,
-                config.cluster.first_conn + 2 * messaging::cpg::CONNS,
-            ),
-            access: AccessChecks::default(),
-            restoration: Restoration::Off,
-            listed: Vec::new(),
-            leaving: false,
-            congested: false,
-            level_calls: BTreeSet::new(),
-            started: config.stand_alone,
-            out: Outbox::with_bound(OUTPUTS_MAX),
-            #[cfg(test)]
-            sent: Vec::new(),
+        // The connections to Corosync, the CIB manager and the executor have a range each.
+        let first_conn = config.cluster.first_conn;
+        let mut daemon = Self {
+            table: AttributeTable::default(),
+            cluster: ClusterLink::new(config.cluster.clone()),
+            cib: CibLink::new(config.codec, first_conn + CONNS, config.feature_limit),
+            election: WriterElection::default(),
+            writes: WriteQueue::default(),
+            server: IpcServer::new(config.codec, config.cluster_uid, config.seed),
+            access: AccessChecks::new(config.seed),
+            alerts: Alerts::new(config.codec, first_conn + 2 * CONNS),
+            restoration: Restoration::default(),
+            awaits_cib: !config.stand_alone,
+            is_shutting_down: false,
+            out: Outputs::new(),
             config,
         };
-        attrs.settle(Now::default());
-        attrs
+        if daemon.awaits_cib {
+            daemon.cib.connect();
+        } else {
+            daemon.cluster.connect();
+        }
+        daemon.drain(Now::default());
+        daemon
     }
 
-    /// Says whether pacemakerd started this daemon in place of one that exited. Such a daemon
+    /// Sets whether pacemakerd started this daemon in place of one that exited. Such a daemon
     /// restores the local node's attributes if the node has stayed a member.
     #[must_use]
     pub fn respawned(mut self, respawned: bool) -> Self {
         if respawned {
-            self.restoration = Restoration::Wanted;
+            self.restoration.enable();
         }
         self
     }
@@ -137,151 +106,322 @@ impl Attrs {
     /// Sets the source of time zone abbreviations for the timestamps of alerts.
     #[must_use]
     pub fn with_zone_name(mut self, zone_name: agents::alerts::ZoneName) -> Self {
-        self.alerts.zone_name = Some(zone_name);
+        self.alerts.set_zone_name(zone_name);
         self
     }
 
-    pub(crate) fn log(&mut self, level: edge::Level, text: String) {
-        if !self.out.is_crowded() {
-            self.out.push(Output::Log { part: "attrd", level, text });
-        }
-    }
-
-    /// This node's name; empty until it is known.
-    pub(crate) fn own_name(&self) -> &str {
-        self.own.as_ref().map_or("", |own| &own.name)
-    }
-
-    pub(crate) fn is_own(&self, host: &str) -> bool {
-        self.own.as_ref().is_some_and(|own| own.name.eq_ignore_ascii_case(host))
-    }
-
-    pub(crate) fn end(&mut self, code: u8, level: edge::Level, text: String) {
-        self.log(level, text);
-        self.out.push(Output::Exit { code });
-    }
-
-    /// Handles what the parts have to say, until they are silent.
-    pub(crate) fn settle(&mut self, now: Now) {
+    /// Handles the queued outputs of the connections and the election, until none is left.
+    fn drain(&mut self, now: Now) {
         loop {
             if let Some(output) = self.cib.poll_output() {
                 match output.route() {
-                    Routed::Output(output) => self.out.push(output),
-                    Routed::Event(event) => self.cib_event(now, event),
+                    session::Routed::Output(output) => self.out.push(output),
+                    session::Routed::Event(event) => self.on_cib_event(now, event),
                 }
             } else if let Some(output) = self.cluster.poll_output() {
                 match output.route() {
-                    messaging::cpg::Routed::Output(output) => self.out.push(output),
-                    messaging::cpg::Routed::Event(event) => self.cluster_event(now, event),
+                    cpg::Routed::Output(output) => self.out.push(output),
+                    cpg::Routed::Event(event) => self.on_cluster_event(now, event),
                 }
-            } else if let Some(output) = self.writer.poll_output() {
-                self.election_output(now, output);
+            } else if let Some(output) = self.election.poll_output() {
+                self.on_election_output(now, output);
             } else {
                 break;
             }
         }
     }
 
-    fn cib_event(&mut self, now: Now, event: CibEvent) {
+    fn on_cib_event(&mut self, now: Now, event: session::Event) {
         match event {
-            CibEvent::Ready if self.started => self.cib_is_back(now),
-            CibEvent::Ready => {
-                self.started = true;
-                self.log(edge::Level::Info, "CIB connection active".into());
-                self.start_cluster(now);
-            }
-            CibEvent::Answer { call, rc, message } => {
-                if self.level_calls.remove(&call) {
-                    self.learn_level(rc, message.as_ref());
-                } else if !self.learn_alerts(now, call, message.as_ref())
-                    && !self.saved_values_read(call, message.as_ref())
-                    && !self.access_checked(now, call, rc)
-                {
-                    self.written(now, call, rc);
+            session::Event::Ready if self.awaits_cib => {
+                self.awaits_cib = false;
+                self.out.log(Level::Info, "CIB connection active");
+                if !self.restoration.start(&mut self.cib, now) {
+                    self.cluster.connect();
                 }
             }
-            CibEvent::Notice(notice) => self.cib_changed(now, notice.root()),
-            CibEvent::Lost { why } => {
-                self.discard_saved_values();
-                if !self.leaving {
+            session::Event::Ready => {
+                // [ATTR-12] The CIB may have changed in any way while the connection was down.
+                self.out.log(Level::Notice, "Reconnected to the CIB manager");
+                self.query_cib_config(now);
+                if self.election.is_writer() {
+                    self.cib_writer(now).write_all();
+                }
+            }
+            session::Event::Answer { call, rc, message } => {
+                self.on_cib_result(now, call, rc, message.as_ref());
+            }
+            session::Event::Notice(notice) => self.on_cib_changed(now, Incoming(notice.root())),
+            session::Event::Lost { why } => {
+                self.restoration.on_cib_lost();
+                if !self.is_shutting_down {
                     let text = format!(
                         "Lost connection to the CIB manager ({why}); attributes will be written \
                          after reconnecting"
                     );
-                    self.log(edge::Level::Critical, text);
+                    self.out.log(Level::Critical, text);
                 }
             }
-            CibEvent::Unreachable { attempts, why } => {
-                if !self.started && attempts >= PATIENCE {
+            session::Event::Unreachable { attempts, why } => {
+                if self.awaits_cib && attempts >= MAX_CIB_ATTEMPTS {
                     let text = format!("Could not connect to the CIB manager: {why}");
-                    return self.end(exit::FATAL, edge::Level::Error, text);
-                }
-                if attempts.is_multiple_of(10) {
+                    self.exit(Exit::Fatal, Level::Error, &text);
+                } else if attempts.is_multiple_of(10) {
                     let text = format!("Could not connect to the CIB manager (will retry): {why}");
-                    self.log(edge::Level::Warning, text);
+                    self.out.log(Level::Warning, text);
                 }
             }
         }
     }
 
-    fn cluster_event(&mut self, now: Now, event: Event) {
-        match event {
-            Event::NodeList { nodes, .. } => {
-                self.listed = nodes;
-                self.write_homeless(now);
-            }
-            Event::Joined { node, name } => self.joined(now, node, name),
-            Event::Message(message) => self.message(now, &message),
-            Event::Peer(event) => self.peer_changed(now, event),
-            Event::Congested(many) => self.congest(many),
-            Event::Group { .. } | Event::Quorum { .. } => {}
-            Event::Refused { why } => {
-                let text = format!("Could not connect to the cluster: {why}");
-                self.end(exit::FATAL, edge::Level::Critical, text);
-            }
-            Event::Lost { .. } if self.leaving => {
-                self.end(0, edge::Level::Info, "Disconnected from Corosync process group".into());
-            }
-            Event::Lost { why } => {
-                let text = format!("Lost connection to cluster layer, shutting down: {why}");
-                self.end(exit::DISCONNECT, edge::Level::Critical, text);
-            }
-            Event::Left => {
-                self.end(0, edge::Level::Info, "Left the Corosync process group".into());
-            }
+    /// Passes the result of a CIB call to the part that made the call.
+    fn on_cib_result(&mut self, now: Now, call: i32, rc: i32, reply: Option<&Document>) {
+        if self.cib.on_feature_set_result(&mut self.out, call, rc, reply)
+            || self.alerts.on_config_result(&mut self.out, now, call, reply)
+        {
+            return;
+        }
+        if self.restoration.on_result(call, reply) {
+            return self.cluster.connect();
+        }
+        match self.access.on_result(call, rc) {
+            Some(Ok((reply_to, request))) => self.execute_request(now, reply_to, request),
+            Some(Err(denial)) => self.deny_request(&denial),
+            None => self.cib_writer(now).on_result(call, rc),
         }
     }
 
-    pub(crate) fn joined(&mut self, now: Now, node: Node, name: String) {
-        self.log(edge::Level::Info, "Cluster connection active".into());
-        self.writer.begin(&self.config, node, &name);
-        self.own = Some(Own { node, name });
-        if !self.config.stand_alone {
-            if !self.restore(now, node) {
-                self.forget_former_life(now);
-            }
-            self.ask_level(now);
-            self.ask_alerts(now);
+    fn on_cib_changed(&mut self, now: Now, notification: Incoming<'_>) {
+        if notification.reports_failure() {
+            return;
         }
-        self.tell_protocol(now);
+        if cib_notification::changes_feature_set(notification) {
+            self.cib.query_feature_set(now);
+        }
+        if cib_notification::may_change_alerts(notification) {
+            self.alerts.query_config(&mut self.cib, now);
+        }
+        if let Some(patch) = notification.patchset() {
+            self.eraser(now).erase_after_patch(patch);
+        }
+        if !self.is_shutting_down
+            && self.election.is_writer()
+            && let Some(origin) = cib_notification::overwriter(notification)
+        {
+            let text = format!("Updating all attributes after {origin} changed the CIB");
+            self.out.log(Level::Notice, text);
+            self.cib_writer(now).write_all();
+        }
+    }
+
+    fn query_cib_config(&mut self, now: Now) {
+        self.cib.query_feature_set(now);
+        self.alerts.query_config(&mut self.cib, now);
+    }
+
+    fn on_cluster_event(&mut self, now: Now, event: cpg::Event) {
+        match event {
+            cpg::Event::NodeList { nodes, .. } => {
+                self.cluster.set_nodelist(nodes);
+                self.retry_missing_node_ids(now);
+            }
+            cpg::Event::Joined { node, name } => self.on_joined(now, &LocalNode { id: node, name }),
+            cpg::Event::Message(message) => self.on_peer_message(now, &message),
+            cpg::Event::Peer(event) => self.on_peer_event(now, event),
+            cpg::Event::Congested(is_congested) => {
+                self.server.set_congested(&mut self.out, is_congested);
+            }
+            cpg::Event::Group { .. } | cpg::Event::Quorum { .. } => {}
+            cpg::Event::Refused { why } => {
+                let text = format!("Could not connect to the cluster: {why}");
+                self.exit(Exit::Fatal, Level::Critical, &text);
+            }
+            cpg::Event::Lost { .. } if self.is_shutting_down => {
+                self.exit(Exit::Ok, Level::Info, "Disconnected from Corosync process group");
+            }
+            cpg::Event::Lost { why } => {
+                let text = format!("Lost connection to cluster layer, shutting down: {why}");
+                self.exit(Exit::Disconnect, Level::Critical, &text);
+            }
+            cpg::Event::Left => self.exit(Exit::Ok, Level::Info, "Left the Corosync process group"),
+        }
+    }
+
+    /// Completes the startup once the daemon is in its process group.
+    fn on_joined(&mut self, now: Now, local: &LocalNode) {
+        self.out.log(Level::Info, "Cluster connection active");
+        self.election.init(local, self.config.age.clone());
+        self.cluster.set_local(local.clone());
+        if !self.config.stand_alone {
+            match self.restoration.take_updates(local) {
+                Some(updates) => self.broadcast_restored(now, updates),
+                None => self.eraser(now).erase_local(&local.name),
+            }
+            self.query_cib_config(now);
+        }
+        self.announce_protocol(now, local);
         let text =
             "Pacemaker node attribute manager successfully started and accepting connections";
-        self.log(edge::Level::Notice, text.into());
+        self.out.log(Level::Notice, text);
         self.out.push(Output::Ready);
     }
 
-    /// SIGTERM.
-    fn stop(&mut self, now: Now) {
-        if self.leaving {
+    fn broadcast_restored(&mut self, now: Now, updates: Vec<Message>) {
+        let mut count = 0;
+        for update in updates {
+            count += usize::from(self.send(now, Destination::All, update, false));
+        }
+        let text = format!("Restoring {count} attributes of the local node after a restart");
+        self.out.log(Level::Notice, text);
+    }
+
+    /// [ATTR-15] Broadcasts the protocol version. From this first update, the writer also learns
+    /// the local node's name.
+    fn announce_protocol(&mut self, now: Now, local: &LocalNode) {
+        let mut update = Message::new(Task::Update);
+        update.set("src", "pacemaker-attrd");
+        update.set("attr_name", PROTOCOL_ATTRIBUTE);
+        update.set("attr_value", &PROTOCOL_VERSION.to_string());
+        update.set("attr_is_private", "1");
+        update.set("attr_host", &local.name);
+        update.set("attr_host_id", &local.id.0.to_string());
+        self.send(now, Destination::All, update, false);
+    }
+
+    fn on_peer_event(&mut self, now: Now, event: PeerEvent) {
+        match event {
+            PeerEvent::State { peer, .. } if peer.state == Some(MembershipState::Member) => {
+                // A remote node has no attribute manager to sync. The sync is a broadcast, so that
+                // the writer receives it too and can correct values that changed meanwhile.
+                if self.election.is_writer() && !peer.remote {
+                    self.send_full_sync(now, Destination::All);
+                }
+                self.retry_missing_node_ids(now);
+            }
+            PeerEvent::State { peer, .. } => {
+                let Some(name) = peer.name else { return };
+                self.table.remove_node(&mut self.out, &name, "loss");
+                self.eraser(now).erase_if_left(&name);
+                if !peer.remote {
+                    self.on_peer_offline(now, &name);
+                }
+            }
+            PeerEvent::Processes { peer, .. } => {
+                if peer.processes.contains(Processes::CPG) {
+                    self.voter(now).add_voter();
+                } else if let Some(name) = peer.name {
+                    self.on_peer_offline(now, &name);
+                }
+            }
+            PeerEvent::Named { .. } => self.retry_missing_node_ids(now),
+            PeerEvent::Removed { .. } => {}
+            PeerEvent::Log { level, text } => self.out.log(level, text),
+        }
+    }
+
+    /// Stops waiting for the vote and the confirmations of a peer whose attribute manager is gone.
+    fn on_peer_offline(&mut self, now: Now, name: &str) {
+        self.voter(now).remove_voter(name);
+        self.server.on_peer_lost(&mut self.out, name);
+    }
+
+    fn on_election_output(&mut self, now: Now, output: election::Output) {
+        match output {
+            election::Output::Send { to, text } => {
+                let to = to.map_or(Destination::All, |name| self.cluster.address_of(&name));
+                self.cluster.send(&mut self.out, now, to, Kind::CRMD, &text);
+            }
+            election::Output::Won => {
+                // The previous writer may have left the peers and the CIB out of date.
+                self.election.record_win(&mut self.out, self.cluster.local_name());
+                self.send_full_sync(now, Destination::All);
+                self.eraser(now).erase_all_that_left();
+                self.cib_writer(now).write_all();
+            }
+            election::Output::Log { level, text } => self.out.log(level, text),
+        }
+    }
+
+    /// Writes a changed attribute if the local node is the writer. Otherwise makes sure that there
+    /// will be a writer, which writes all attributes when it is elected.
+    fn write_or_elect(&mut self, now: Now, name: &str) {
+        if self.election.is_writer() {
+            self.cib_writer(now).write(name);
+        } else {
+            self.voter(now).elect_if_needed();
+        }
+    }
+
+    /// Call this whenever a node's ID or name may have become known.
+    fn retry_missing_node_ids(&mut self, now: Now) {
+        if self.election.is_writer() {
+            self.cib_writer(now).retry_missing_node_ids();
+        }
+    }
+
+    fn send_full_sync(&mut self, now: Now, to: Destination) {
+        if let Some(sync) = self.table.full_sync() {
+            self.send(now, to, sync, false);
+        }
+    }
+
+    /// Adds the fields that every peer message has, and sends it. `confirm` asks each peer to reply
+    /// when it has applied the message. Returns whether the message was queued.
+    fn send(&mut self, now: Now, to: Destination, mut message: Message, confirm: bool) -> bool {
+        message.set("t", "attrd");
+        message.set("attr_version", &PROTOCOL_VERSION.to_string());
+        if message.task() != Some(Task::Confirm) {
+            message.set("confirm", if confirm { "true" } else { "false" });
+        }
+        message.set("attr_writer", &(self.election.state() as i32).to_string());
+        self.cluster.send(&mut self.out, now, to, Kind::ATTRD, &message.to_xml())
+    }
+
+    /// Handles SIGTERM. The daemon exits once it has left its process group.
+    fn shut_down(&mut self, now: Now) {
+        if self.is_shutting_down {
             return;
         }
-        self.leaving = true;
-        self.log(edge::Level::Info, "Shutting down attribute manager".into());
-        self.drop_clients();
-        if self.own.is_none() {
-            return self.end(0, edge::Level::Info, "Exiting before startup completed".into());
+        self.is_shutting_down = true;
+        self.out.log(Level::Info, "Shutting down attribute manager");
+        self.server.shut_down(&mut self.out);
+        if self.cluster.local().is_none() {
+            return self.exit(Exit::Ok, Level::Info, "Exiting before startup completed");
         }
         self.cluster.leave(now);
+    }
+
+    fn exit(&mut self, status: Exit, level: Level, reason: &str) {
+        self.out.log(level, reason);
+        self.out.push(Output::Exit { code: status as u8 });
+    }
+
+    fn voter(&mut self, now: Now) -> Voter<'_> {
+        Voter {
+            writer_election: &mut self.election,
+            out: &mut self.out,
+            peers: self.cluster.cache(),
+            now,
+            feature_set: self.cib.feature_set(),
+            is_eligible: !self.is_shutting_down,
+        }
+    }
+
+    fn cib_writer(&mut self, now: Now) -> CibWriter<'_> {
+        CibWriter {
+            queue: &mut self.writes,
+            table: &mut self.table,
+            cib: &mut self.cib,
+            alerts: &mut self.alerts,
+            out: &mut self.out,
+            cluster: &self.cluster,
+            now,
+            stand_alone: self.config.stand_alone,
+        }
+    }
+
+    fn eraser(&mut self, now: Now) -> Eraser<'_> {
+        Eraser { cib: &mut self.cib, table: &self.table, is_writer: self.election.is_writer(), now }
     }
 }
 
@@ -290,40 +430,36 @@ impl Core for Attrs {
     type Output = Output<NoJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
-        let input = self.cib.take(now, input).and_then(|input| self.cluster.take(now, input));
+        let input = self.cib.take(now, input);
+        let input = input.and_then(|input| self.cluster.take(now, input));
+        let input = input.and_then(|input| self.alerts.take(&mut self.out, now, input));
         match input {
-            Some(Input::Connected { conn, .. }) if self.alerts.owns(conn) => {
-                self.executor_connected();
+            Some(Input::Accepted { conn, .. }) if self.is_shutting_down => {
+                IpcServer::refuse(&mut self.out, conn);
             }
-            Some(Input::Frame { conn, frame }) if self.alerts.owns(conn) => {
-                self.executor_said(&frame);
+            Some(Input::Accepted { conn, service, peer }) => {
+                self.server.accept(&mut self.out, conn, &service, peer, &*self.config.users);
             }
-            Some(Input::Closed { conn, why }) if self.alerts.owns(conn) => {
-                self.executor_lost(now, &why);
-            }
-            Some(Input::Accepted { conn, service, peer }) => self.accepted(conn, &service, peer),
-            Some(Input::Frame { conn, frame }) => self.frame(now, conn, &frame),
-            Some(Input::Closed { conn, why }) => self.closed(conn, &why),
-            Some(Input::Blocked(conn)) => self.blocked(conn),
-            Some(Input::Stop) => self.stop(now),
+            Some(Input::Frame { conn, frame }) => self.on_client_frame(now, conn, &frame),
+            Some(Input::Closed { conn, why }) => self.server.on_closed(&mut self.out, conn, &why),
+            Some(Input::Blocked(conn)) => self.server.evict(&mut self.out, conn),
+            Some(Input::Stop) => self.shut_down(now),
             Some(Input::Reload) => self.out.push(Output::ReopenLogs),
             _ => {}
         }
-        self.settle(now);
+        self.drain(now);
     }
 
     fn handle_timeout(&mut self, now: Now) {
         self.cib.handle_timeout(now);
-        if self.cluster.poll_timeout().is_some_and(|at| at <= now.mono) {
-            self.cluster.handle_timeout(now);
-        }
-        self.writer.handle_timeout(now);
-        while let Some(name) = self.delays.pop_due(now.mono) {
+        self.cluster.handle_timeout(now);
+        self.election.handle_timeout(now);
+        while let Some(name) = self.writes.pop_due(now.mono) {
             self.write_or_elect(now, &name);
         }
-        self.waits_end(now);
-        self.reach_executor(now);
-        self.settle(now);
+        self.server.handle_timeout(&mut self.out, now);
+        self.alerts.handle_timeout(&mut self.out, now);
+        self.drain(now);
     }
 
     fn poll_output(&mut self) -> Option<Self::Output> {
@@ -331,15 +467,15 @@ impl Core for Attrs {
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        let all = [
+        let deadlines = [
             self.cib.poll_timeout(),
             self.cluster.poll_timeout(),
-            self.writer.poll_timeout(),
-            self.delays.next(),
-            self.waits.next(),
-            self.alerts.next(),
+            self.election.poll_timeout(),
+            self.writes.poll_timeout(),
+            self.server.poll_timeout(),
+            self.alerts.poll_timeout(),
         ];
-        all.into_iter().flatten().min()
+        deadlines.into_iter().flatten().min()
     }
 }
 

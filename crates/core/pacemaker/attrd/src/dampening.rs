@@ -1,4 +1,4 @@
-//! Dampening: which attributes wait, and until when.
+//! The timers that delay the writes of attributes [ATTR-8].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,36 +6,37 @@ use sansio::Mono;
 
 /// At most one deadline for each attribute.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Delays {
+pub(crate) struct DampeningTimers {
     by_time: BTreeSet<(Mono, String)>,
     by_name: BTreeMap<String, Mono>,
 }
 
-impl Delays {
-    /// Waits until then, whatever was said before.
-    pub(crate) fn start(&mut self, name: &str, until: Mono) {
+impl DampeningTimers {
+    /// Starts or restarts an attribute's timer.
+    pub(crate) fn start(&mut self, name: &str, deadline: Mono) {
         self.stop(name);
-        self.by_time.insert((until, name.to_owned()));
-        self.by_name.insert(name.to_owned(), until);
+        self.by_time.insert((deadline, name.to_owned()));
+        self.by_name.insert(name.to_owned(), deadline);
+        debug_assert_eq!(self.by_time.len(), self.by_name.len(), "both indexes list every timer");
     }
 
-    /// Waits no longer; whether it did.
+    /// Stops an attribute's timer, and returns whether it was running.
     pub(crate) fn stop(&mut self, name: &str) -> bool {
-        let until = self.by_name.remove(name);
-        until.is_some_and(|until| self.by_time.remove(&(until, name.to_owned())))
+        let deadline = self.by_name.remove(name);
+        deadline.is_some_and(|deadline| self.by_time.remove(&(deadline, name.to_owned())))
     }
 
-    pub(crate) fn is_waiting(&self, name: &str) -> bool {
+    pub(crate) fn is_running(&self, name: &str) -> bool {
         self.by_name.contains_key(name)
     }
 
-    pub(crate) fn next(&self) -> Option<Mono> {
-        self.by_time.first().map(|(until, _)| *until)
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.by_time.first().map(|(deadline, _)| *deadline)
     }
 
-    /// An attribute whose time is over.
+    /// Stops the earliest timer if it has expired, and returns its attribute.
     pub(crate) fn pop_due(&mut self, now: Mono) -> Option<String> {
-        self.by_time.first().filter(|(until, _)| *until <= now)?;
+        self.by_time.first().filter(|(deadline, _)| *deadline <= now)?;
         let (_, name) = self.by_time.pop_first()?;
         self.by_name.remove(&name);
         Some(name)
@@ -48,13 +49,13 @@ mod tests {
 
     #[test]
     fn each_waits_once() {
-        let mut delays = Delays::default();
-        delays.start("a", Mono(5));
-        delays.start("b", Mono(7));
-        delays.start("a", Mono(9));
-        assert_eq!((delays.next(), delays.pop_due(Mono(6))), (Some(Mono(7)), None));
-        assert_eq!(delays.pop_due(Mono(9)).as_deref(), Some("b"));
-        assert!(delays.stop("a") && !delays.stop("a") && !delays.is_waiting("a"));
-        assert_eq!(delays.next(), None);
+        let mut timers = DampeningTimers::default();
+        timers.start("a", Mono(5));
+        timers.start("b", Mono(7));
+        timers.start("a", Mono(9));
+        assert_eq!((timers.next_deadline(), timers.pop_due(Mono(6))), (Some(Mono(7)), None));
+        assert_eq!(timers.pop_due(Mono(9)).as_deref(), Some("b"));
+        assert!(timers.stop("a") && !timers.stop("a") && !timers.is_running("a"));
+        assert_eq!(timers.next_deadline(), None);
     }
 }

@@ -1,49 +1,56 @@
-//! Who writes to the CIB: the attribute managers elect one of them.
+//! Elects the writer: the one attribute manager that writes changes to the CIB [ATTR-7].
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use messaging::cluster::{Destination, Kind};
-use messaging::election::{Election, Output, State, Verdict};
+use messaging::cluster::Peers;
+use messaging::election::{Config, Election, ElectionState, Output, ProcessorTime, Verdict};
 use pcmk_types::FeatureSet;
-use sansio::cluster::Node;
 use sansio::edge::Level;
 use sansio::{Mono, Now, mutant};
 
-use crate::Attrs;
-use crate::config::Config;
-use crate::message::{Message, number};
+use crate::message::{Message, parse_number};
+use crate::outputs::Outputs;
+use crate::peers::LocalNode;
 
-/// How long a vote waits for answers.
-const TIMEOUT: Duration = Duration::from_secs(120);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The writer, as far as it is known.
+/// The local node's part in the election, and its knowledge of the result.
 #[derive(Default)]
-pub(crate) struct Writer {
+pub(crate) struct WriterElection {
+    /// `None` until the daemon has joined its process group.
     election: Option<Election>,
     /// The feature set with which this process first took part in an election.
-    election_level: Option<FeatureSet>,
-    /// Its name; who has beaten us counts as the writer until another one shows.
-    name: Option<String>,
+    first_feature_set: Option<FeatureSet>,
+    /// The writer's node name. A candidate that has beaten the local node is presumed to be the
+    /// writer until another node claims the role.
+    writer: Option<String>,
 }
 
-impl Writer {
-    pub(crate) fn begin(&mut self, config: &Config, node: Node, name: &str) {
-        self.election = Some(Election::new(messaging::election::Config {
+impl WriterElection {
+    pub(crate) fn init(&mut self, local: &LocalNode, cpu_time: Arc<dyn ProcessorTime>) {
+        self.election = Some(Election::new(Config {
             office: "attrd",
-            name: name.to_owned(),
-            uuid: node.0.to_string(),
-            timeout: TIMEOUT,
-            age: config.age.clone(),
+            name: local.name.clone(),
+            uuid: local.id.0.to_string(),
+            timeout: ELECTION_TIMEOUT,
+            age: cpu_time,
         }));
     }
 
-    pub(crate) fn state(&self) -> State {
-        self.election.as_ref().map_or(State::Open, Election::state)
+    pub(crate) fn state(&self) -> ElectionState {
+        self.election.as_ref().map_or(ElectionState::Idle, Election::state)
     }
 
-    /// Whether it is this node.
-    pub(crate) fn is_us(&self) -> bool {
-        self.state() == State::Won
+    /// Whether the local node is the writer.
+    pub(crate) fn is_writer(&self) -> bool {
+        self.state() == ElectionState::Won
+    }
+
+    pub(crate) fn record_win(&mut self, out: &mut Outputs, local_name: &str) {
+        let text = format!("Recorded local node as attribute writer (was {})", self.writer_label());
+        out.log(Level::Notice, text);
+        self.writer = Some(local_name.to_owned());
     }
 
     pub(crate) fn poll_output(&mut self) -> Option<Output> {
@@ -60,125 +67,126 @@ impl Writer {
         }
     }
 
-    fn name(&self) -> &str {
-        self.name.as_deref().unwrap_or("unset")
+    fn writer_label(&self) -> &str {
+        self.writer.as_deref().unwrap_or("unset")
     }
 
-    fn is(&self, name: &str) -> bool {
-        self.name.as_deref().is_some_and(|writer| writer.eq_ignore_ascii_case(name))
+    fn writer_is(&self, name: &str) -> bool {
+        self.writer.as_deref().is_some_and(|writer| writer.eq_ignore_ascii_case(name))
+    }
+
+    /// [ATTR-22] The feature set by which the local node is ranked. It stays fixed even if the
+    /// `current` one changes, because candidates agree on a winner only if no rank changes.
+    fn election_feature_set(&mut self, current: FeatureSet) -> FeatureSet {
+        let first = *self.first_feature_set.get_or_insert(current);
+        let follows_cib =
+            mutant::active("ATTR-22/remove") || current > first && mutant::active("ATTR-22/weaken");
+        if follows_cib { current } else { first }
     }
 }
 
-impl Attrs {
-    pub(crate) fn election_output(&mut self, now: Now, output: Output) {
-        match output {
-            Output::Send { to, text } => {
-                let to = to.map_or(Destination::All, |name| self.node(&name));
-                self.send_text(now, to, Kind::CRMD, &text);
-            }
-            Output::Won => self.won(now),
-            Output::Log { level, text } => self.log(level, text),
+/// The election, together with what it needs to send and count votes.
+pub(crate) struct Voter<'a> {
+    pub(crate) writer_election: &'a mut WriterElection,
+    pub(crate) out: &'a mut Outputs,
+    pub(crate) peers: &'a Peers,
+    pub(crate) now: Now,
+    /// The daemon's current feature set.
+    pub(crate) feature_set: FeatureSet,
+    /// False while the daemon is shutting down.
+    pub(crate) is_eligible: bool,
+}
+
+impl Voter<'_> {
+    /// Starts an election if no writer is known and none is being elected.
+    pub(crate) fn elect_if_needed(&mut self) {
+        if self.writer_election.writer.is_none() && !self.is_candidate() && self.is_eligible {
+            self.out.log(Level::Info, "Starting an election to determine the writer");
+            self.vote();
         }
     }
 
-    /// All peers and the CIB learn what we know.
-    fn won(&mut self, now: Now) {
-        let text = format!("Recorded local node as attribute writer (was {})", self.writer.name());
-        self.log(Level::Notice, text);
-        self.writer.name = Some(self.own_name().to_owned());
-        self.tell_all_values(now, Destination::All);
-        self.erase_all_that_left(now);
-        self.write_all(now, false);
-    }
-
-    /// [ATTR-22] Candidates agree on a winner only if none of them changes its rank.
-    fn election_level(&mut self) -> FeatureSet {
-        let first = *self.writer.election_level.get_or_insert(self.level);
-        let follows_cib = mutant::active("ATTR-22/remove")
-            || self.level > first && mutant::active("ATTR-22/weaken");
-        if follows_cib { self.level } else { first }
-    }
-
-    fn vote(&mut self, now: Now) {
-        let level = self.election_level();
-        if let Some(election) = &mut self.writer.election {
-            election.vote(now, self.cluster.peers(), level);
-        }
-    }
-
-    /// Somebody must write, and nobody is known who does.
-    pub(crate) fn elect_if_needed(&mut self, now: Now) {
-        if self.writer.name.is_none() && self.writer.state() != State::Voting && !self.leaving {
-            self.log(Level::Info, "Starting an election to determine the writer".into());
-            self.vote(now);
-        }
-    }
-
-    /// A vote, or an answer to one.
-    pub(crate) fn count_vote(&mut self, now: Now, from: &str, message: &Message) {
-        let level = self.election_level();
-        let Some(election) = &mut self.writer.election else { return };
-        let before = election.state();
-        let peers = self.cluster.peers();
-        match election.count(now, peers, level, from, message.root(), !self.leaving) {
+    /// Handles a `vote` or `no-vote` message.
+    pub(crate) fn on_vote(&mut self, from: &str, message: &Message) {
+        let feature_set = self.writer_election.election_feature_set(self.feature_set);
+        let Some(election) = &mut self.writer_election.election else { return };
+        let had_lost = election.state() == ElectionState::Lost;
+        let root = message.root();
+        match election.count(self.now, self.peers, feature_set, from, root, self.is_eligible) {
             Verdict::Better => {
-                self.writer.name = None;
-                self.vote(now);
+                self.writer_election.writer = None;
+                self.vote();
             }
+            // After a loss, dampening makes this node concede to weaker candidates too. Those must
+            // not replace the presumed writer.
+            Verdict::Lost if had_lost && self.writer_election.writer.is_some() => {}
             Verdict::Lost => {
-                if self.writer.name.is_none() || before != State::Lost {
-                    self.log(
-                        Level::Debug,
-                        format!("Election lost, presuming {from} is writer for now"),
-                    );
-                    self.writer.name = Some(from.to_owned());
-                }
+                let text = format!("Election lost, presuming {from} is writer for now");
+                self.out.log(Level::Debug, text);
+                self.writer_election.writer = Some(from.to_owned());
             }
-            Verdict::Counted => election.check(peers),
+            Verdict::Counted => election.check(self.peers),
             Verdict::Nothing => {}
         }
     }
 
-    /// Whether a peer says that it is the writer. Two of them elect anew.
-    pub(crate) fn hear_of_writer(&mut self, now: Now, from: &str, message: &Message) -> bool {
-        if number(message.attr("attr_writer")) != Some(State::Won as i32) {
+    /// Returns whether the sender of a message claims to be the writer, and records it if so. If
+    /// the local node is the writer too, it starts a new election instead.
+    pub(crate) fn check_writer_claim(
+        &mut self,
+        from: &str,
+        is_local: bool,
+        message: &Message,
+    ) -> bool {
+        if parse_number(message.attr("attr_writer")) != Some(ElectionState::Won as i32) {
             return false;
         }
-        if self.writer.is_us() && !self.is_own(from) {
+        if self.writer_election.is_writer() && !is_local {
             let text = format!("Detected another attribute writer ({from}), starting new election");
-            self.log(Level::Notice, text);
-            self.vote(now);
-        } else if !self.writer.is(from) {
-            let was = self.writer.name();
-            let text = format!("Recorded new attribute writer: {from} (was {was})");
-            self.log(Level::Notice, text);
-            self.writer.name = Some(from.to_owned());
+            self.out.log(Level::Notice, text);
+            self.vote();
+        } else if !self.writer_election.writer_is(from) {
+            let previous = self.writer_election.writer_label();
+            let text = format!("Recorded new attribute writer: {from} (was {previous})");
+            self.out.log(Level::Notice, text);
+            self.writer_election.writer = Some(from.to_owned());
         }
         true
     }
 
     /// [ATTR-21] A peer that joins during an election has missed the vote, and would not reply.
-    pub(crate) fn add_voter(&mut self, now: Now) {
+    pub(crate) fn add_voter(&mut self) {
         let is_skipped = mutant::active("ATTR-21/remove")
-            || self.writer.name.is_none() && mutant::active("ATTR-21/weaken");
-        if self.writer.state() == State::Voting && !is_skipped {
-            self.vote(now);
+            || self.writer_election.writer.is_none() && mutant::active("ATTR-21/weaken");
+        if self.is_candidate() && !is_skipped {
+            self.vote();
         }
     }
 
-    /// A peer's attribute manager is gone. When it was the writer all that see it go
-    /// elect another: what it has not written must be written by somebody.
-    pub(crate) fn lose_voter(&mut self, now: Now, name: &str) {
-        let was_writer = self.writer.is(name);
-        let Some(election) = &mut self.writer.election else { return };
+    /// Handles the loss of a peer's attribute manager. If that was the writer, every node that
+    /// notices starts an election, because the writer may have left changes unwritten.
+    pub(crate) fn remove_voter(&mut self, name: &str) {
+        let was_writer = self.writer_election.writer_is(name);
+        let Some(election) = &mut self.writer_election.election else { return };
         election.remove(name);
         if was_writer {
             election.clear_dampening();
-            self.writer.name = None;
-            self.log(Level::Notice, format!("Lost attribute writer {name}"));
-            self.elect_if_needed(now);
-        } else if election.state() == State::Voting {
-            election.check(self.cluster.peers());
+            self.writer_election.writer = None;
+            self.out.log(Level::Notice, format!("Lost attribute writer {name}"));
+            self.elect_if_needed();
+        } else if election.state() == ElectionState::InProgress {
+            election.check(self.peers);
+        }
+    }
+
+    fn is_candidate(&self) -> bool {
+        self.writer_election.state() == ElectionState::InProgress
+    }
+
+    fn vote(&mut self) {
+        let feature_set = self.writer_election.election_feature_set(self.feature_set);
+        if let Some(election) = &mut self.writer_election.election {
+            election.vote(self.now, self.peers, feature_set);
         }
     }
 }

@@ -1,31 +1,44 @@
-//! Which attributes hold the failures of a resource: `fail-count-` and
-//! `last-failure-`, then the resource, then `#OPERATION_INTERVAL`, which attributes of
-//! before 1.1.17 lack.
+//! Selects the attributes that a `clear-failure` request deletes [ATTR-4].
+//!
+//! Their names consist of `fail-count-` or `last-failure-`, the resource, and
+//! `#OPERATION_INTERVAL`. Versions before Pacemaker 1.1.17 omit the last part.
 
-/// Whose failures.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Failures<'a> {
-    /// None: of all.
-    pub(crate) resource: Option<&'a str>,
-    /// Operation and its interval; None: of all operations.
-    pub(crate) operation: Option<(&'a str, u32)>,
+use crate::message::Message;
+use crate::table::AttributeTable;
+
+pub(crate) fn failure_attributes<'a>(table: &'a AttributeTable, request: &Message) -> Vec<&'a str> {
+    let interval = request.attr("attr_clear_interval").and_then(pcmk_types::interval::interval_ms);
+    let operation = request.attr("attr_clear_operation");
+    let filter = FailureFilter {
+        resource: request.attr("attr_resource"),
+        operation: operation.map(|operation| (operation, interval.unwrap_or(0))),
+    };
+    table.names().filter(|name| filter.matches(name)).collect()
 }
 
-impl Failures<'_> {
-    /// Whether an attribute is about them.
-    pub(crate) fn has(self, attribute: &str) -> bool {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct FailureFilter<'a> {
+    /// `None` selects all resources.
+    resource: Option<&'a str>,
+    /// An operation and its interval in milliseconds. `None` selects all operations.
+    operation: Option<(&'a str, u32)>,
+}
+
+impl FailureFilter<'_> {
+    /// Whether the attribute with this name records one of the selected failures.
+    fn matches(self, attribute: &str) -> bool {
         let prefixes = ["fail-count-", "last-failure-"];
         let Some(rest) = prefixes.iter().find_map(|prefix| attribute.strip_prefix(prefix)) else {
             return false;
         };
         let Some(resource) = self.resource else { return true };
-        let Some(of_operation) = rest.strip_prefix(resource) else { return false };
-        match (of_operation.strip_prefix('#'), self.operation) {
-            (None, _) => of_operation.is_empty(),
-            (Some(is), Some((operation, interval_ms))) => {
-                is.strip_prefix(operation) == Some(&format!("_{interval_ms}"))
+        let Some(suffix) = rest.strip_prefix(resource) else { return false };
+        match (suffix.strip_prefix('#'), self.operation) {
+            (None, _) => suffix.is_empty(),
+            (Some(op_key), Some((operation, interval_ms))) => {
+                op_key.strip_prefix(operation) == Some(&format!("_{interval_ms}"))
             }
-            (Some(is), None) => is.rsplit_once('_').is_some_and(|(operation, interval)| {
+            (Some(op_key), None) => op_key.rsplit_once('_').is_some_and(|(operation, interval)| {
                 let digits = interval.bytes().all(|byte| byte.is_ascii_digit());
                 !operation.is_empty() && !interval.is_empty() && digits
             }),
@@ -39,7 +52,7 @@ mod tests {
 
     #[test]
     fn failures_are_found_by_name() {
-        let of = |resource, operation| Failures { resource, operation };
+        let of = |resource, operation| FailureFilter { resource, operation };
         let all = of(None, None);
         let one = of(Some("db"), None);
         let monitor = of(Some("db"), Some(("monitor", 10_000)));
@@ -55,12 +68,12 @@ mod tests {
             ("db", [false; 3]),
         ] {
             assert_eq!(
-                [all, one, monitor].map(|failures| failures.has(attribute)),
+                [all, one, monitor].map(|filter| filter.matches(attribute)),
                 found,
                 "{attribute}"
             );
         }
-        // A name is no pattern.
-        assert!(!of(Some("d."), None).has("fail-count-db"));
+        // A resource name is not a regular expression.
+        assert!(!of(Some("d."), None).matches("fail-count-db"));
     }
 }

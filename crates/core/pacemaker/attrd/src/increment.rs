@@ -1,21 +1,21 @@
-//! Values that count: `value++` and `value+=N`.
+//! The increment syntax of attribute values: `value++` and `value+=N`.
 
 use pcmk_types::score::{increment_score, parse_score};
 
-/// As many bytes stand before the sign, whatever they are.
-const WORD: usize = "value".len();
+/// The offset of the operator. The bytes before it are not checked.
+const OPERATOR_OFFSET: usize = "value".len();
 
-/// What a value becomes: one that asks for a sum is added to the present one, any
-/// other is what it is (None).
-pub(crate) fn increased(value: &str, present: Option<&str>) -> Option<i32> {
-    let sign = value.as_bytes().get(WORD..WORD + 2)?;
-    let summand = match sign {
+/// If `value` is an increment, returns its sum with the `current` value, calculated as scores.
+/// Returns `None` for an ordinary value.
+pub(crate) fn expand_increment(value: &str, current: Option<&str>) -> Option<i32> {
+    let operator = value.as_bytes().get(OPERATOR_OFFSET..OPERATOR_OFFSET + 2)?;
+    let summand = match operator {
         b"++" => 1,
-        b"+=" => value.get(WORD + 2..).and_then(parse_score).unwrap_or(0),
+        b"+=" => value.get(OPERATOR_OFFSET + 2..).and_then(parse_score).unwrap_or(0),
         _ => return None,
     };
-    let present = present.and_then(parse_score).unwrap_or(0);
-    Some(increment_score(present, summand))
+    let current = current.and_then(parse_score).unwrap_or(0);
+    Some(increment_score(current, summand))
 }
 
 #[cfg(test)]
@@ -24,7 +24,7 @@ mod tests {
 
     #[test]
     fn sums_are_scores() {
-        for (value, present, becomes) in [
+        for (value, current, expected) in [
             ("value++", None, Some(1)),
             ("value++", Some("41"), Some(42)),
             ("value+=5", Some("2"), Some(7)),
@@ -40,7 +40,7 @@ mod tests {
             ("", None, None),
             ("\u{e4}\u{e4}\u{e4}++", Some("3"), None),
         ] {
-            assert_eq!(increased(value, present), becomes, "{value}");
+            assert_eq!(expand_increment(value, current), expected, "{value}");
         }
     }
 }

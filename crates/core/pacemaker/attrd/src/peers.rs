@@ -1,315 +1,162 @@
-//! Peers: who they are, what goes to them, and what comes from them.
+//! The connection to Corosync: sends messages to peers, and maps between node names and IDs.
 
-use messaging::cluster::{Destination, Kind, PeerEvent, Received, State};
-use sansio::Now;
-use sansio::edge::Level;
+use messaging::cluster::{Destination, Kind, Peer, Peers};
+use messaging::cpg::{self, Cluster};
+use sansio::cluster::Node;
+use sansio::edge::Input;
+use sansio::{Mono, NoJob, Now};
 
-use crate::Attrs;
-use crate::failures::Failures;
-use crate::message::{Message, PROTOCOL, is_on, number};
-use crate::update::{Task, Update};
+use crate::outputs::Outputs;
+use crate::table::Value;
 
-/// The private attribute by which all know what each understands.
-pub(crate) const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
+#[derive(Clone, Debug)]
+pub(crate) struct LocalNode {
+    pub(crate) id: Node,
+    pub(crate) name: String,
+}
 
-impl Attrs {
-    /// How to reach a node by its name.
-    pub(crate) fn node(&self, name: &str) -> Destination {
-        let is = |own: &str| own.eq_ignore_ascii_case(name);
-        let mut peers = self.cluster.peers().iter();
-        let peer = peers.find(|(_, peer)| peer.name.as_deref().is_some_and(is));
-        let node = peer.and_then(|(_, peer)| peer.node).map_or(0, |node| node.0);
+pub(crate) struct ClusterLink {
+    cpg: Cluster,
+    /// `None` until the daemon has joined its process group.
+    local: Option<LocalNode>,
+    /// Corosync's node list. Unlike the peer cache, it keeps the nodes that have left.
+    nodelist: Vec<(Node, Option<String>)>,
+    /// The messages for the tests' simulated process group.
+    #[cfg(test)]
+    sent: Vec<(Destination, Kind, String)>,
+}
+
+impl ClusterLink {
+    pub(crate) fn new(config: cpg::Config) -> Self {
+        Self {
+            cpg: Cluster::new(config),
+            local: None,
+            nodelist: Vec::new(),
+            #[cfg(test)]
+            sent: Vec::new(),
+        }
+    }
+
+    pub(crate) fn connect(&mut self) {
+        self.cpg.start();
+    }
+
+    pub(crate) fn leave(&mut self, now: Now) {
+        self.cpg.leave(now);
+    }
+
+    /// Handles an input from Corosync, or returns any other input.
+    pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
+        self.cpg.take(now, input)
+    }
+
+    pub(crate) fn poll_output(&mut self) -> Option<cpg::Output> {
+        self.cpg.poll_output()
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Mono> {
+        self.cpg.poll_timeout()
+    }
+
+    pub(crate) fn handle_timeout(&mut self, now: Now) {
+        if self.cpg.poll_timeout().is_some_and(|deadline| deadline <= now.mono) {
+            self.cpg.handle_timeout(now);
+        }
+    }
+
+    pub(crate) fn set_local(&mut self, local: LocalNode) {
+        self.local = Some(local);
+    }
+
+    pub(crate) fn set_nodelist(&mut self, nodelist: Vec<(Node, Option<String>)>) {
+        self.nodelist = nodelist;
+    }
+
+    pub(crate) fn local(&self) -> Option<&LocalNode> {
+        self.local.as_ref()
+    }
+
+    /// The local node's name, which is empty until it is known.
+    pub(crate) fn local_name(&self) -> &str {
+        self.local.as_ref().map_or("", |local| &local.name)
+    }
+
+    pub(crate) fn is_local(&self, name: &str) -> bool {
+        self.local.as_ref().is_some_and(|local| local.name.eq_ignore_ascii_case(name))
+    }
+
+    pub(crate) fn cache(&self) -> &Peers {
+        self.cpg.peers()
+    }
+
+    /// Changes the peer cache. The resulting events are queued as outputs.
+    pub(crate) fn with_cache<T>(&mut self, change: impl FnOnce(&mut Peers) -> T) -> T {
+        self.cpg.with_peers(change)
+    }
+
+    pub(crate) fn name_of(&self, node: Node) -> Option<String> {
+        let cached = self.cache().iter().find(|(_, peer)| peer.node == Some(node));
+        let listed = || self.nodelist.iter().find(|(id, _)| *id == node)?.1.clone();
+        cached.and_then(|(_, peer)| peer.name.clone()).or_else(listed)
+    }
+
+    /// The Corosync ID of a value's node. Updates that name a node often lack its ID.
+    pub(crate) fn node_id_of(&self, value: &Value) -> Option<u32> {
+        if value.node_id > 0 {
+            return Some(value.node_id);
+        }
+        let cached = self.peer_named(&value.host).and_then(|peer| peer.node);
+        let listed = || self.nodelist.iter().find(|(_, name)| is_named(name, &value.host));
+        cached.or_else(|| listed().map(|(id, _)| *id)).map(|id| id.0)
+    }
+
+    /// The ID in the CIB of a value's node. That of a Pacemaker Remote node is its name.
+    pub(crate) fn uuid_of(&self, value: &Value) -> Option<String> {
+        if value.remote {
+            return Some(value.host.clone());
+        }
+        // Only the controller marks its updates as remote. Those of tools name just the node.
+        let remote = || self.cache().remote_named(&value.host)?.name.clone();
+        self.node_id_of(value).map(|id| id.to_string()).or_else(remote)
+    }
+
+    /// The address of the node with this name.
+    pub(crate) fn address_of(&self, name: &str) -> Destination {
+        let node = self.peer_named(name).and_then(|peer| peer.node).map_or(0, |id| id.0);
         Destination::Node { node, name: Some(name.to_owned()) }
     }
 
-    pub(crate) fn send_text(&mut self, now: Now, to: Destination, kind: Kind, text: &str) -> bool {
-        #[cfg(test)]
-        if self.own.is_some() {
-            // Tests have a cluster of their own.
-            self.sent.push((to, kind, text.to_owned()));
-            return true;
-        }
-        let sent = self.cluster.send(now, to, kind, text.as_bytes());
-        if let Err(why) = &sent {
-            self.log(why.level(), format!("Could not send a message to the cluster: {why}"));
-        }
-        sent.is_ok()
+    fn peer_named(&self, name: &str) -> Option<&Peer> {
+        self.cache().iter().map(|(_, peer)| peer).find(|peer| is_named(&peer.name, name))
     }
 
-    /// Sends a message with what all of them say; `confirm` asks each peer to answer
-    /// when it has done it. Whether it is on its way.
+    /// Queues a message for the process group. Logs a failure and returns false.
     pub(crate) fn send(
         &mut self,
+        out: &mut Outputs,
         now: Now,
         to: Destination,
-        mut message: Message,
-        confirm: bool,
+        kind: Kind,
+        xml: &str,
     ) -> bool {
-        message.set("t", "attrd");
-        message.set("attr_version", &PROTOCOL.to_string());
-        if message.task() != Some("confirm") {
-            message.set("confirm", if confirm { "true" } else { "false" });
+        #[cfg(test)]
+        if self.local.is_some() {
+            self.sent.push((to, kind, xml.to_owned()));
+            return true;
         }
-        message.set("attr_writer", &(self.writer.state() as i32).to_string());
-        self.send_text(now, to, Kind::ATTRD, &message.to_text())
+        let result = self.cpg.send(now, to, kind, xml.as_bytes());
+        if let Err(error) = &result {
+            out.log(error.level(), format!("Could not send a message to the cluster: {error}"));
+        }
+        result.is_ok()
     }
 
-    /// All know from now on what we understand; the writer learns our name by it.
-    pub(crate) fn tell_protocol(&mut self, now: Now) {
-        let Some(own) = self.own.clone() else { return };
-        let mut message = Message::new("update");
-        for (name, value) in [
-            ("src", "pacemaker-attrd"),
-            ("attr_name", PROTOCOL_ATTRIBUTE),
-            ("attr_value", &*PROTOCOL.to_string()),
-            ("attr_is_private", "1"),
-            ("attr_host", &*own.name),
-            ("attr_host_id", &*own.node.0.to_string()),
-        ] {
-            message.set(name, value);
-        }
-        self.send(now, Destination::All, message, false);
+    #[cfg(test)]
+    pub(crate) fn take_sent(&mut self) -> Vec<(Destination, Kind, String)> {
+        std::mem::take(&mut self.sent)
     }
+}
 
-    pub(crate) fn tell_all_values(&mut self, now: Now, to: Destination) {
-        if let Some(message) = self.table.told(false, |_, _| true) {
-            self.send(now, to, message, false);
-        }
-    }
-
-    /// The lowest protocol that a peer speaks, as far as known.
-    pub(crate) fn lowest_protocol(&self) -> u32 {
-        self.protocols().map(|(_, protocol)| protocol).min().unwrap_or(PROTOCOL)
-    }
-
-    /// Who speaks which protocol, by names in lower case.
-    pub(crate) fn protocols(&self) -> impl Iterator<Item = (&str, u32)> {
-        let all = self.table.get(PROTOCOL_ATTRIBUTE).into_iter().flat_map(|told| &told.values);
-        all.filter_map(|(host, value)| {
-            let protocol = number(value.current.as_deref())?;
-            Some((host.as_str(), u32::try_from(protocol).ok()?))
-        })
-    }
-
-    /// A message of a peer, or our own when its turn has come.
-    pub(crate) fn message(&mut self, now: Now, received: &Received) {
-        let Some(from) = self.name_of(received.node).or_else(|| received.name.clone()) else {
-            let text =
-                format!("Dropping message from node {}: its name is unknown", received.node.0);
-            return self.log(Level::Warning, text);
-        };
-        match Message::read(&received.text) {
-            Ok(message) if message.attr("crm_task").is_some() => {
-                self.count_vote(now, &from, &message);
-            }
-            // The vote of who leaves may still be needed, nothing else.
-            Ok(_) if self.leaving => {}
-            Ok(message) => self.perform(now, &from, &message),
-            Err(why) => {
-                self.log(Level::Error, format!("Dropping invalid message from {from}: {why}"));
-            }
-        }
-    }
-
-    fn perform(&mut self, now: Now, from: &str, message: &Message) {
-        match message.task() {
-            Some("update" | "update-both" | "update-delay") => {
-                self.update_all(now, from, message);
-            }
-            Some("sync-response") => self.hear_values(now, from, message),
-            Some("clear-failure") => self.clear_failures(now, from, message),
-            Some("peer-remove") => self.remove_peer(now, from, message),
-            Some("confirm") => {
-                if let Some(call) = number(message.attr("call-id")) {
-                    self.confirmed(call, from);
-                }
-            }
-            // Of old: who asks gets all values.
-            Some("sync") => {
-                let to = self.node(from);
-                self.tell_all_values(now, to);
-            }
-            Some("flush") => {}
-            task => {
-                let task = task.unwrap_or("(none)");
-                let text = format!("Ignoring message from {from}: unknown operation '{task}'");
-                self.log(Level::Error, text);
-                return;
-            }
-        }
-        let call = number(message.attr("call-id"));
-        if self.is_own(from) {
-            if let Some(call) = call {
-                self.performed(call);
-            }
-        } else if is_on(message.attr("confirm")) && message.task() != Some("confirm") {
-            let mut done = Message::new("confirm");
-            done.set("src", self.own_name());
-            done.set("call-id", &call.unwrap_or(0).to_string());
-            let to = self.node(from);
-            self.send(now, to, done, false);
-        }
-    }
-
-    /// An update, or several in one message.
-    fn update_all(&mut self, now: Now, from: &str, message: &Message) {
-        for update in message.updates() {
-            match update {
-                Ok(update) => self.update(now, from, &update),
-                Err(why) => {
-                    self.log(
-                        Level::Warning,
-                        format!("Ignoring attribute update from {from}: {why}"),
-                    );
-                }
-            }
-        }
-    }
-
-    /// Values that a peer remembers. What it remembers of this node counts less than
-    /// what this node says itself.
-    fn hear_values(&mut self, now: Now, from: &str, message: &Message) {
-        let is_writer = self.hear_of_writer(now, from, message);
-        if self.is_own(from) {
-            return self.correct(now, message);
-        }
-        if is_writer {
-            self.table.unsee();
-        }
-        let mut contradicted = std::collections::BTreeSet::new();
-        for part in message.root().elements() {
-            match Update::read(part, None) {
-                Ok(update) if self.contradicts(from, &update) => {
-                    contradicted.insert(update.name);
-                }
-                Ok(update) => self.update(now, from, &update),
-                Err(why) => {
-                    self.log(
-                        Level::Warning,
-                        format!("Ignoring attribute value synced from {from}: {why}"),
-                    );
-                }
-            }
-        }
-        let own = self.own_name().to_ascii_lowercase();
-        let unknown = self.table.told(true, |name, value| {
-            let is_own = value.host.eq_ignore_ascii_case(&own);
-            is_own && (contradicted.contains(name) || (is_writer && !value.seen))
-        });
-        if let Some(unknown) = unknown {
-            self.log(
-                Level::Debug,
-                format!("Broadcasting local values that {from} lacks or has wrong"),
-            );
-            self.send(now, Destination::All, unknown, false);
-        }
-    }
-
-    /// Values that we told have come to all. Updates that were under way then came
-    /// before them, and the others have gone back to what we remembered: they are
-    /// told again where that is no longer so. The reference leaves them apart.
-    fn correct(&mut self, now: Now, message: &Message) {
-        let mut overtaken = std::collections::BTreeSet::new();
-        for part in message.root().elements() {
-            let Ok(Update { name, host: Some(host), value, .. }) = Update::read(part, None) else {
-                continue;
-            };
-            if self.table.value(&name, &host) == value.as_deref() {
-                continue;
-            }
-            if let Some(attribute) = self.table.attributes.get_mut(&name) {
-                // One of a node that has gone meanwhile is told as none.
-                attribute.value_of(&host);
-                overtaken.insert((name, host.to_ascii_lowercase()));
-            }
-        }
-        let is_overtaken = |name: &str, value: &crate::table::Value| {
-            overtaken.contains(&(name.to_owned(), value.host.to_ascii_lowercase()))
-        };
-        if let Some(again) = self.table.told(false, is_overtaken) {
-            self.send(now, Destination::All, again, false);
-        }
-    }
-
-    /// A resource's failures are forgotten: an update of the attributes that hold them.
-    fn clear_failures(&mut self, now: Now, from: &str, message: &Message) {
-        let names = self.failure_attributes(message);
-        let mut update = message.clone();
-        update.set("task", "update");
-        update.remove("attr_value");
-        for name in names {
-            update.set("attr_name", &name);
-            if let Ok(update) = Update::read(update.root(), None) {
-                debug_assert_eq!(update.task, Task::Value);
-                self.update(now, from, &update);
-            }
-        }
-    }
-
-    /// The names of the attributes that a `clear-failure` request is about.
-    pub(crate) fn failure_attributes(&self, message: &Message) -> Vec<String> {
-        let interval =
-            message.attr("attr_clear_interval").and_then(pcmk_types::interval::interval_ms);
-        let operation = message.attr("attr_clear_operation");
-        let failures = Failures {
-            resource: message.attr("attr_resource"),
-            operation: operation.map(|operation| (operation, interval.unwrap_or(0))),
-        };
-        self.table.attributes.keys().filter(|name| failures.has(name)).cloned().collect()
-    }
-
-    fn remove_peer(&mut self, now: Now, from: &str, message: &Message) {
-        let Some(host) = message.attr("attr_host") else { return };
-        // Older ones do not say whether the node shall be forgotten: it shall.
-        let forget = message.attr("reap").is_none_or(|text| is_on(Some(text)));
-        self.forget_values(host, from);
-        self.erase_removed(now, host);
-        if forget {
-            let host = host.to_owned();
-            self.cluster.with_peers(|peers| peers.purge(0, Some(&host)));
-        }
-    }
-
-    fn forget_values(&mut self, host: &str, why: &str) {
-        let text = format!("Removing all {host} attributes for node {why}");
-        self.log(Level::Notice, text);
-        self.table.forget(host);
-    }
-
-    /// A node has come, gone, or got a name.
-    pub(crate) fn peer_changed(&mut self, now: Now, event: PeerEvent) {
-        match event {
-            PeerEvent::State { peer, .. } => {
-                if peer.state == Some(State::Member) {
-                    // A remote node has no attribute manager of its own. All are told, that
-                    // what comes in between can be corrected.
-                    if self.writer.is_us() && !peer.remote {
-                        self.tell_all_values(now, Destination::All);
-                    }
-                    return self.write_homeless(now);
-                }
-                let Some(name) = peer.name else { return };
-                self.forget_values(&name, "loss");
-                self.erase_if_left(now, &name);
-                if !peer.remote {
-                    self.peer_gone(now, &name);
-                }
-            }
-            PeerEvent::Processes { peer, .. } => {
-                if peer.processes.has(messaging::cluster::Processes::CPG) {
-                    self.add_voter(now);
-                } else if let Some(name) = peer.name {
-                    self.peer_gone(now, &name);
-                }
-            }
-            PeerEvent::Named { .. } => self.write_homeless(now),
-            PeerEvent::Removed { .. } => {}
-            PeerEvent::Log { level, text } => self.log(level, text),
-        }
-    }
-
-    fn peer_gone(&mut self, now: Now, name: &str) {
-        self.lose_voter(now, name);
-        self.not_expected(name);
-    }
+fn is_named(name: &Option<String>, wanted: &str) -> bool {
+    name.as_deref().is_some_and(|name| name.eq_ignore_ascii_case(wanted))
 }

@@ -1,5 +1,5 @@
-//! What the flight recorder keeps: all inputs. Attributes are no secrets: whoever may
-//! read the CIB's status reads them.
+//! The flight recorder stores all inputs without redaction, because anyone who may read the CIB's
+//! status section can read the attributes.
 
 use sansio::edge::{self, Input};
 use sansio::{Core, Elided, NoJob, Record, RecordError, Recorded, Secrets};

@@ -4,130 +4,126 @@
 //! keeps them until the node leaves the cluster. A respawned daemon reads them from there before it
 //! joins the group, and then sends them as ordinary updates, which any writer accepts.
 
-use cib::{CallOptions, Operation};
 use ha_xml::{Document, NodeRef};
-use messaging::cluster::Destination;
-use pcmk_proto::cib::session::Call;
 use sansio::Now;
-use sansio::cluster::Node;
-use sansio::edge::Level;
 
-use crate::Attrs;
-use crate::message::Message;
-use crate::peers::PROTOCOL_ATTRIBUTE;
-use crate::table::SetType;
-use crate::writes::{default_set_id, pair_id};
+use crate::batch::{default_set_id, nvpair_id};
+use crate::cib_link::CibLink;
+use crate::message::{Message, PROTOCOL_ATTRIBUTE, Task};
+use crate::peers::LocalNode;
+use crate::update::SetType;
 
 /// The attributes of all nodes that are joined members. The status is never stored on disk, so the
 /// local node is among them only if its CIB manager and its membership outlived the restart.
-const OF_MEMBERS: &str = "/cib/status/node_state[@join='member' and @in_ccm!='false' and \
+const MEMBER_ATTRIBUTES: &str = "/cib/status/node_state[@join='member' and @in_ccm!='false' and \
     @in_ccm!='0' and @crmd!='offline' and @crmd!='0']/transient_attributes";
 
-/// The progress of the restoration.
 #[derive(Clone, Debug, Default)]
-pub(crate) enum Restoration {
+enum State {
     /// There is nothing to restore.
     #[default]
     Off,
     /// The daemon was respawned and is not connected to the CIB manager yet.
-    Wanted,
-    /// The query with this call number is pending.
+    Enabled,
+    /// The query with this call ID is pending.
     Querying(i32),
     /// The reply, kept until the local node's ID is known.
     Loaded(Box<Document>),
-    /// The updates were broadcast.
-    Sent,
+    /// The updates were broadcast and have not all been delivered yet.
+    InFlight,
 }
 
-impl Attrs {
-    /// Connects to the cluster, after reading the saved values if the daemon was respawned.
-    pub(crate) fn start_cluster(&mut self, now: Now) {
-        if matches!(self.restoration, Restoration::Wanted) {
-            let options = CallOptions::XPATH.with(CallOptions::SCOPE_LOCAL);
-            let call = Call { section: Some(OF_MEMBERS), options, ..Call::new(Operation::Query) };
-            if let Some(call) = self.cib.call(now, call) {
-                self.restoration = Restoration::Querying(call);
-                return;
-            }
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Restoration {
+    state: State,
+}
+
+impl Restoration {
+    pub(crate) fn enable(&mut self) {
+        self.state = State::Enabled;
+    }
+
+    /// Queries the saved values if the daemon was respawned. If it returns true, the daemon must
+    /// wait for the result before it connects to the cluster.
+    pub(crate) fn start(&mut self, cib: &mut CibLink, now: Now) -> bool {
+        if matches!(self.state, State::Enabled)
+            && let Some(call_id) = cib.query(now, MEMBER_ATTRIBUTES)
+        {
+            self.state = State::Querying(call_id);
+            return true;
         }
-        self.cluster.start();
+        false
     }
 
     /// Handles the result of a CIB call if it was that query, and returns whether it was.
-    pub(crate) fn saved_values_read(&mut self, call: i32, reply: Option<&Document>) -> bool {
-        if !matches!(self.restoration, Restoration::Querying(asked) if asked == call) {
+    pub(crate) fn on_result(&mut self, call_id: i32, reply: Option<&Document>) -> bool {
+        if !matches!(self.state, State::Querying(pending) if pending == call_id) {
             return false;
         }
-        let saved = reply.map(|reply| Restoration::Loaded(Box::new(reply.snapshot())));
-        self.restoration = saved.unwrap_or_default();
-        self.cluster.start();
+        self.state = reply.map_or(State::Off, |reply| State::Loaded(Box::new(reply.snapshot())));
         true
     }
 
-    /// The CIB manager has exited, so the node may have left the membership since the query.
-    pub(crate) fn discard_saved_values(&mut self) {
-        if matches!(self.restoration, Restoration::Loaded(_)) {
-            self.restoration = Restoration::Off;
+    /// Discards the saved values. The CIB manager has exited, so the node may have left the
+    /// membership since the query.
+    pub(crate) fn on_cib_lost(&mut self) {
+        if matches!(self.state, State::Loaded(_)) {
+            self.state = State::Off;
         }
     }
 
-    /// Broadcasts the saved values of the local node. Returns false if there are none to restore.
-    pub(crate) fn restore(&mut self, now: Now, node: Node) -> bool {
-        let Restoration::Loaded(reply) = std::mem::take(&mut self.restoration) else {
-            return false;
-        };
-        let uuid = node.0.to_string();
-        let is_own = |element: &NodeRef<'_>| {
+    /// Returns the updates that the caller must broadcast, or `None` if no saved attributes of the
+    /// local node were found.
+    pub(crate) fn take_updates(&mut self, local: &LocalNode) -> Option<Vec<Message>> {
+        let State::Loaded(reply) = std::mem::take(&mut self.state) else { return None };
+        let uuid = local.id.0.to_string();
+        let saved = reply.root().descendants().find(|element| {
             element.is_element()
                 && element.is("transient_attributes")
                 && element.attr("id") == Some(&*uuid)
-        };
-        let Some(own) = reply.root().descendants().find(is_own) else { return false };
-        let mut count = 0;
-        for set in own.elements() {
-            for pair in set.elements() {
-                let Some(update) = self.update_for(&uuid, set, pair) else { continue };
-                count += usize::from(self.send(now, Destination::All, update, false));
-            }
+        })?;
+        let mut updates = Vec::new();
+        for set in saved.elements() {
+            let pairs = set.elements();
+            updates.extend(pairs.filter_map(|pair| update_for(&local.name, &uuid, set, pair)));
         }
-        let text = format!("Restoring {count} attributes of the local node after a restart");
-        self.log(Level::Notice, text);
-        self.restoration = Restoration::Sent;
-        true
+        self.state = State::InFlight;
+        Some(updates)
     }
 
     /// Whether the restored values are still in flight, so that the table cannot yet be used to
-    /// contradict a peer.
-    pub(crate) fn is_restoring(&self) -> bool {
-        matches!(self.restoration, Restoration::Sent)
+    /// overrule a peer.
+    pub(crate) fn is_in_flight(&self) -> bool {
+        matches!(self.state, State::InFlight)
     }
 
-    /// Ends the restoration when the protocol attribute, which is sent after the values, returns.
-    pub(crate) fn note_own_update(&mut self, name: &str) {
-        if name == PROTOCOL_ATTRIBUTE && self.is_restoring() {
-            self.restoration = Restoration::Off;
+    /// Call this when an update from the local node is delivered. The protocol attribute is sent
+    /// after the restored values, so its delivery completes the restoration.
+    pub(crate) fn on_local_update(&mut self, name: &str) {
+        if name == PROTOCOL_ATTRIBUTE && self.is_in_flight() {
+            self.state = State::Off;
         }
     }
+}
 
-    /// The update that recreates a pair. A pair that no attribute manager wrote is left alone,
-    /// because writing it would add a second pair of that name.
-    fn update_for(&self, uuid: &str, set: NodeRef<'_>, pair: NodeRef<'_>) -> Option<Message> {
-        let set_type = SetType::named(Some(set.name()))?;
-        let set_id = set.attr("id").filter(|id| *id != default_set_id(uuid));
-        let (name, value) = (pair.attr("name")?, pair.attr("value")?);
-        if pair.attr("id")? != pair_id(set_id, uuid, name) {
-            return None;
-        }
-        let mut update = Message::new("update");
-        update.set("src", "pacemaker-attrd");
-        update.set("attr_name", name);
-        update.set("attr_value", value);
-        update.set("attr_host", self.own_name());
-        update.set("attr_host_id", uuid);
-        update.set("attr_set_type", set_type.name());
-        if let Some(set_id) = set_id {
-            update.set("attr_set", set_id);
-        }
-        Some(update)
+/// The update that recreates an `nvpair`. One that no attribute manager wrote has a different ID
+/// and is left alone, because writing it would add a second `nvpair` of that name.
+fn update_for(host: &str, uuid: &str, set: NodeRef<'_>, pair: NodeRef<'_>) -> Option<Message> {
+    let set_type = SetType::parse(Some(set.name()))?;
+    let set_id = set.attr("id").filter(|id| *id != default_set_id(uuid));
+    let (name, value) = (pair.attr("name")?, pair.attr("value")?);
+    if pair.attr("id")? != nvpair_id(set_id, uuid, name) {
+        return None;
     }
+    let mut update = Message::new(Task::Update);
+    update.set("src", "pacemaker-attrd");
+    update.set("attr_name", name);
+    update.set("attr_value", value);
+    update.set("attr_host", host);
+    update.set("attr_host_id", uuid);
+    update.set("attr_set_type", set_type.name());
+    if let Some(set_id) = set_id {
+        update.set("attr_set", set_id);
+    }
+    Some(update)
 }

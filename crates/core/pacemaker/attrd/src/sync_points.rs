@@ -1,39 +1,46 @@
-//! Clients that wait until their request has been carried out: on this node, or on
-//! all whose attribute managers say so.
+//! Requests whose acknowledgement is delayed until they have been applied on the local node or on
+//! all nodes [ATTR-14].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use messaging::ipc::Text;
-use pcmk_types::codes::ExitCode;
-use sansio::edge::{Conn, Level};
-use sansio::{Mono, Now};
+use messaging::ipc::Flags;
+use sansio::Mono;
+use sansio::edge::Conn;
 
-use crate::Attrs;
-use crate::message::CONFIRMS;
+use crate::message::Message;
 
-/// Who has not confirmed until then does not count as having done it.
-const PATIENCE: Duration = Duration::from_secs(15);
+/// A request that has not reached its sync point by then is acknowledged with a timeout.
+const SYNC_POINT_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// What a client waits for.
+/// What is needed to respond to a client's request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ReplyTo {
+    pub(crate) conn: Conn,
+    pub(crate) request_id: i32,
+    pub(crate) flags: Flags,
+}
+
+/// Where a request must have been applied before it is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Point {
-    /// This node has done it.
+pub(crate) enum SyncPoint {
     Local,
-    /// All have.
+    /// On all nodes that support confirmations.
     Cluster,
 }
 
-impl Point {
-    pub(crate) fn named(name: &str) -> Option<Self> {
-        match name {
+impl SyncPoint {
+    /// The sync point of a request. If only its parts have one, the first of them counts.
+    pub(crate) fn of(request: &Message) -> Option<Self> {
+        let of_part = || request.root().elements().find_map(|part| part.attr("attr_sync_point"));
+        match request.attr("attr_sync_point").or_else(of_part)? {
             "local" => Some(Self::Local),
             "cluster" => Some(Self::Cluster),
             _ => None,
         }
     }
 
-    fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Local => "local",
             Self::Cluster => "cluster",
@@ -42,98 +49,84 @@ impl Point {
 }
 
 #[derive(Clone, Debug)]
-struct Wait {
-    conn: Conn,
-    request: Text,
-    point: Point,
-    /// This node has yet to do it.
-    here: bool,
-    /// Names in lower case of the peers that have.
-    peers: BTreeSet<String>,
-    until: Mono,
+struct Waiter {
+    reply_to: ReplyTo,
+    sync_point: SyncPoint,
+    is_applied_locally: bool,
+    /// The lowercase names of the peers that have yet to confirm.
+    unconfirmed: BTreeSet<String>,
+    deadline: Mono,
 }
 
-/// All that wait, by the number that stands in the message (`call-id`).
+/// The requests that wait for their sync point, by the `call-id` with which they are broadcast.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Waits {
-    last: i32,
-    waiting: BTreeMap<i32, Wait>,
+pub(crate) struct Waitlist {
+    last_call_id: i32,
+    waiters: BTreeMap<i32, Waiter>,
 }
 
-impl Waits {
-    pub(crate) fn next(&self) -> Option<Mono> {
-        self.waiting.values().map(|wait| wait.until).min()
-    }
-
-    pub(crate) fn forget(&mut self, conn: Conn) {
-        self.waiting.retain(|_, wait| wait.conn != conn);
-    }
-}
-
-impl Attrs {
-    /// A client waits from now on; the number of its request.
-    pub(crate) fn wait(&mut self, now: Now, conn: Conn, request: &Text, point: Point) -> i32 {
-        let own = self.own_name().to_ascii_lowercase();
-        let peers = match point {
-            Point::Local => BTreeSet::new(),
-            Point::Cluster => {
-                let able = self
-                    .protocols()
-                    .filter(|(name, protocol)| *protocol >= CONFIRMS && *name != own);
-                able.map(|(name, _)| name.to_owned()).collect()
-            }
+impl Waitlist {
+    /// Adds a request and returns its call ID. `peers` has the lowercase names of the other nodes
+    /// that can confirm it.
+    pub(crate) fn add<'a>(
+        &mut self,
+        now: Mono,
+        reply_to: ReplyTo,
+        sync_point: SyncPoint,
+        peers: impl Iterator<Item = &'a str>,
+    ) -> i32 {
+        let unconfirmed = match sync_point {
+            SyncPoint::Local => BTreeSet::new(),
+            SyncPoint::Cluster => peers.map(str::to_owned).collect(),
         };
-        self.waits.last = self.waits.last.checked_add(1).unwrap_or(1);
-        let until = now.mono + PATIENCE;
-        let wait = Wait { conn, request: request.clone(), point, here: true, peers, until };
-        self.waits.waiting.insert(self.waits.last, wait);
-        self.waits.last
+        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
+        let deadline = now + SYNC_POINT_TIMEOUT;
+        let waiter =
+            Waiter { reply_to, sync_point, is_applied_locally: false, unconfirmed, deadline };
+        self.waiters.insert(self.last_call_id, waiter);
+        self.last_call_id
     }
 
-    /// This node has done it.
-    pub(crate) fn performed(&mut self, call: i32) {
-        if let Some(wait) = self.waits.waiting.get_mut(&call) {
-            wait.here = false;
-        }
-        self.tell_if_done(call);
-    }
-
-    /// A peer has.
-    pub(crate) fn confirmed(&mut self, call: i32, from: &str) {
-        if let Some(wait) = self.waits.waiting.get_mut(&call) {
-            wait.peers.remove(&from.to_ascii_lowercase());
-        }
-        self.tell_if_done(call);
-    }
-
-    /// A peer never will.
-    pub(crate) fn not_expected(&mut self, name: &str) {
-        for call in self.waits.waiting.keys().copied().collect::<Vec<_>>() {
-            self.confirmed(call, name);
+    pub(crate) fn mark_applied_locally(&mut self, call_id: i32) {
+        if let Some(waiter) = self.waiters.get_mut(&call_id) {
+            waiter.is_applied_locally = true;
         }
     }
 
-    fn tell_if_done(&mut self, call: i32) {
-        let Some(wait) = self.waits.waiting.get(&call) else { return };
-        if !wait.here && wait.peers.is_empty() {
-            let (client, point) = (self.client_label(wait.conn), wait.point.name());
-            let text = format!("Alerting client {client} for reached {point} sync point");
-            self.log(Level::Notice, text);
-            self.wait_ends(call, ExitCode::INDETERMINATE);
+    pub(crate) fn mark_confirmed(&mut self, call_id: i32, peer: &str) {
+        if let Some(waiter) = self.waiters.get_mut(&call_id) {
+            waiter.unconfirmed.remove(&peer.to_ascii_lowercase());
         }
     }
 
-    pub(crate) fn wait_ends(&mut self, call: i32, status: ExitCode) {
-        if let Some(wait) = self.waits.waiting.remove(&call) {
-            self.acknowledge(wait.conn, &wait.request, status);
+    /// Removes and returns a request if it has reached its sync point.
+    pub(crate) fn take_if_reached(&mut self, call_id: i32) -> Option<(ReplyTo, SyncPoint)> {
+        let waiter = self.waiters.get(&call_id)?;
+        if !waiter.is_applied_locally || !waiter.unconfirmed.is_empty() {
+            return None;
         }
+        self.waiters.remove(&call_id).map(|waiter| (waiter.reply_to, waiter.sync_point))
     }
 
-    /// Who has waited too long is told so.
-    pub(crate) fn waits_end(&mut self, now: Now) {
-        let late = self.waits.waiting.iter().filter(|(_, wait)| wait.until <= now.mono);
-        for call in late.map(|(call, _)| *call).collect::<Vec<_>>() {
-            self.wait_ends(call, ExitCode::TIMEOUT);
-        }
+    pub(crate) fn remove(&mut self, call_id: i32) -> Option<ReplyTo> {
+        self.waiters.remove(&call_id).map(|waiter| waiter.reply_to)
+    }
+
+    pub(crate) fn remove_client(&mut self, conn: Conn) {
+        self.waiters.retain(|_, waiter| waiter.reply_to.conn != conn);
+    }
+
+    pub(crate) fn call_ids(&self) -> Vec<i32> {
+        self.waiters.keys().copied().collect()
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.waiters.values().map(|waiter| waiter.deadline).min()
+    }
+
+    /// Removes and returns the requests that have timed out.
+    pub(crate) fn take_expired(&mut self, now: Mono) -> Vec<ReplyTo> {
+        let expired = self.waiters.extract_if(.., |_, waiter| waiter.deadline <= now);
+        expired.map(|(_, waiter)| waiter.reply_to).collect()
     }
 }

@@ -1,360 +1,254 @@
-//! Values on their way to the CIB's status.
+//! Writes attributes to the CIB's status section, and retries failed writes [ATTR-8, ATTR-9].
 //!
-//! All that has changed while a request was under way goes with the next one: values
-//! in one modification, deletions in one expression. An attribute is written with the
-//! values of all nodes, so that what others have done to the CIB is mended.
+//! One round of requests is in flight at a time, and all attributes that change meanwhile go into
+//! the next. An attribute is always written with the values of all nodes, which also repairs
+//! whatever other CIB clients have done to it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 use std::time::Duration;
 
 use cib::{CallOptions, Operation};
-use ha_xml::{Document, Form};
 use pcmk_proto::cib::session::Call;
 use pcmk_types::codes::LegacyCode;
-use sansio::Now;
 use sansio::edge::Level;
+use sansio::{Mono, Now};
 
-use crate::Attrs;
-use crate::table::{Attribute, SetType, Value};
-use crate::update::Update;
+use crate::alerts::Alerts;
+use crate::batch::Batch;
+use crate::cib_link::{CibLink, EACCES};
+use crate::dampening::DampeningTimers;
+use crate::outputs::Outputs;
+use crate::peers::ClusterLink;
+use crate::table::AttributeTable;
 
-/// Values of one request; those of one attribute always go together.
-const VALUES: usize = 1000;
-/// Expressions of one deletion: libxml2 goes down one level for each.
-const DELETIONS: usize = 100;
-/// Before a failed write is tried again.
-const AGAIN: Duration = Duration::from_secs(2);
+/// No attribute is added to a round that has this many values. An attribute is never split.
+const MAX_VALUES_PER_ROUND: usize = 1000;
+/// The shortest delay before a failed write is retried.
+const MIN_RETRY_DELAY: Duration = Duration::from_secs(2);
+/// The errors that are normal during a CIB sync or a DC election: `pcmk_err_diff_failed`, `ETIME`,
+/// `ENXIO`, `ENOTCONN` and `EAGAIN`.
+const TRANSIENT_ERRORS: [i32; 5] = [-206, -62, -6, -107, -11];
 
-pub(crate) const EACCES: i32 = -13;
-/// What comes when the CIB is being synchronized or the DC elected.
-const PASSING: [i32; 5] = [-206, -62, -6, -107, -11];
+/// The batches of one round, by the user in whose name they are written.
+type Round = BTreeMap<Option<String>, Batch>;
 
-/// What is to be written, and what is under way.
+/// The names of the attributes that are being dampened, are queued, or are being written.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Writes {
-    waiting: BTreeSet<String>,
-    /// Refused together with others: each is tried alone.
-    alone: BTreeSet<String>,
-    /// The first name of the last batch. The next batch starts after it, so that an attribute that
+pub(crate) struct WriteQueue {
+    /// Also delays the retry of a failed write.
+    timers: DampeningTimers,
+    queued: BTreeSet<String>,
+    /// Attributes that were refused together with others. Each gets a round of its own.
+    retry_singly: BTreeSet<String>,
+    /// The first name of the last round. The next round starts after it, so that an attribute that
     /// changes constantly cannot starve the others.
-    turn: String,
-    calls: BTreeMap<i32, BTreeSet<String>>,
-    /// Attribute and node of what is being deleted.
+    last_first: String,
+    /// The attributes of each request of the current round, by call ID.
+    in_flight: BTreeMap<i32, BTreeSet<String>>,
+    /// The attribute and node name of each value that the current round deletes.
     deleting: Vec<(String, String)>,
     /// Whether an attribute may be waiting for a node's ID. It saves a scan of all attributes.
-    may_lack_ids: bool,
+    may_lack_node_ids: bool,
 }
 
-impl Writes {
-    /// What may be in the next batch; the first one will.
+impl WriteQueue {
+    /// Holds back writes of an attribute until `deadline`, replacing any earlier deadline.
+    pub(crate) fn dampen(&mut self, name: &str, deadline: Mono) {
+        self.timers.start(name, deadline);
+    }
+
+    pub(crate) fn cancel_dampening(&mut self, name: &str) {
+        self.timers.stop(name);
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Mono> {
+        self.timers.next_deadline()
+    }
+
+    /// Takes an attribute whose dampening or retry delay has expired.
+    pub(crate) fn pop_due(&mut self, now: Mono) -> Option<String> {
+        self.timers.pop_due(now)
+    }
+
+    /// The candidates for the next round, in order. At least the first will be in it.
     fn next_names(&mut self) -> Vec<String> {
-        if let Some(name) = self.alone.pop_first() {
+        if let Some(name) = self.retry_singly.pop_first() {
             return vec![name];
         }
-        let mut names: Vec<String> = self.waiting.iter().cloned().collect();
-        let served = names.partition_point(|name| *name <= self.turn);
+        let mut names: Vec<String> = self.queued.iter().cloned().collect();
+        let served = names.partition_point(|name| *name <= self.last_first);
         names.rotate_left(served);
-        self.turn = names.first().cloned().unwrap_or_default();
+        self.last_first = names.first().cloned().unwrap_or_default();
         names
     }
 }
 
-/// Where a value stands in the CIB.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
-    /// The node's id.
-    uuid: String,
-    set_type: SetType,
-    set_id: String,
+/// The write queue, together with what it needs to write attributes. It does not check whether the
+/// local node is the elected writer.
+pub(crate) struct CibWriter<'a> {
+    pub(crate) queue: &'a mut WriteQueue,
+    pub(crate) table: &'a mut AttributeTable,
+    pub(crate) cib: &'a mut CibLink,
+    pub(crate) alerts: &'a mut Alerts,
+    pub(crate) out: &'a mut Outputs,
+    pub(crate) cluster: &'a ClusterLink,
+    pub(crate) now: Now,
+    /// Without a CIB, every attribute is treated as private, and its write is only logged.
+    pub(crate) stand_alone: bool,
 }
 
-/// One request to the CIB manager, or two.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Batch {
-    names: BTreeSet<String>,
-    /// Id, name and value in each set.
-    sets: BTreeMap<Place, Vec<(String, String, String)>>,
-    /// Expressions.
-    deletions: Vec<String>,
-    /// Attribute and node of each.
-    deleted: Vec<(String, String)>,
-    /// All values in it, for alerts.
-    values: Vec<(String, Value)>,
-}
+impl CibWriter<'_> {
+    /// Writes an attribute, unless it is being dampened.
+    pub(crate) fn write(&mut self, name: &str) {
+        if !self.queue.timers.is_running(name) {
+            self.queue.queued.insert(name.to_owned());
+            self.start_round();
+        }
+    }
 
-/// The batches of one round, by the user in whose name they are written.
-type Batches = BTreeMap<Option<String>, Batch>;
+    /// Writes all attributes, except those that are being dampened.
+    pub(crate) fn write_all(&mut self) {
+        self.table.clear_deleted_in_cib();
+        for (name, attribute) in self.table.iter() {
+            if attribute.force_write {
+                self.queue.timers.stop(name);
+            }
+            if !self.queue.timers.is_running(name) {
+                self.queue.queued.insert(name.to_owned());
+            }
+        }
+        self.start_round();
+    }
 
-impl Batch {
-    fn add(&mut self, name: &str, attribute: &Attribute, uuid: &str, value: &Value) {
-        let set_id = attribute.set_id.as_deref().map_or_else(|| default_set_id(uuid), clean);
-        let id = pair_id(attribute.set_id.as_deref(), uuid, name);
-        let place = Place { uuid: uuid.to_owned(), set_type: attribute.set_type, set_id };
-        if value.current.is_none() && value.absent {
-            // The CIB is known not to have it.
+    /// Writes all attributes without waiting for any dampening.
+    pub(crate) fn refresh(&mut self) {
+        self.queue.timers = DampeningTimers::default();
+        self.write_all();
+    }
+
+    /// Retries the attributes that have a value whose node's ID was unknown.
+    pub(crate) fn retry_missing_node_ids(&mut self) {
+        if !self.queue.may_lack_node_ids {
             return;
         }
-        self.names.insert(name.to_owned());
-        self.values.push((name.to_owned(), value.clone()));
-        match &value.current {
-            Some(value) => {
-                self.sets.entry(place).or_default().push((id, name.to_owned(), value.clone()));
-            }
-            None => {
-                self.deletions.push(place.path_to(&id, name));
-                self.deleted.push((name.to_owned(), value.host.to_ascii_lowercase()));
-            }
-        }
-    }
-
-    fn len(&self) -> usize {
-        self.sets.values().map(Vec::len).sum::<usize>() + self.deletions.len()
-    }
-
-    fn modification(&self) -> String {
-        let mut doc = Document::new("status").expect("a name of XML");
-        let root = doc.root().id();
-        for (place, values) in &self.sets {
-            let mut at = root;
-            let set = place.set_type.name();
-            for (element, id) in [
-                ("node_state", &place.uuid),
-                ("transient_attributes", &place.uuid),
-                (set, &place.set_id),
-            ] {
-                at = add(&mut doc, at, element, &[("id", id)]);
-            }
-            for (id, name, value) in values {
-                add(&mut doc, at, "nvpair", &[("id", id), ("name", name), ("value", value)]);
-            }
-        }
-        doc.to_text(Form::UNFORMATTED)
-    }
-}
-
-/// Values have come in messages: they can stand in one.
-fn add(
-    doc: &mut Document,
-    parent: ha_xml::NodeId,
-    name: &str,
-    attributes: &[(&str, &str)],
-) -> ha_xml::NodeId {
-    let new = doc.add_element(parent, name).unwrap_or(parent);
-    for (name, value) in attributes {
-        let _ = doc.set_attr(new, name, value);
-    }
-    new
-}
-
-impl Place {
-    fn path_to(&self, id: &str, name: &str) -> String {
-        let mut path = String::from("/cib/status/node_state");
-        let uuid = test("id", &self.uuid);
-        let set = self.set_type.name();
-        let set_id = test("id", &self.set_id);
-        let (id, name) = (test("id", id), test("name", name));
-        // Writing to a string cannot fail.
-        let _ = write!(path, "{uuid}/transient_attributes{uuid}/{set}{set_id}/nvpair{id}{name}");
-        path
-    }
-}
-
-/// A condition on an attribute. XPath has no word for a text with both kinds of
-/// quotes: that is put together.
-fn test(name: &str, value: &str) -> String {
-    match (value.contains('\''), value.contains('"')) {
-        (false, _) => format!("[@{name}='{value}']"),
-        (true, false) => format!("[@{name}=\"{value}\"]"),
-        (true, true) => format!("[@{name}=concat('{}')]", value.replace('\'', "',\"'\",'")),
-    }
-}
-
-/// The ID of the set that holds a node's attributes unless they name another.
-pub(crate) fn default_set_id(uuid: &str) -> String {
-    clean(&format!("status-{uuid}"))
-}
-
-/// The ID of the `nvpair` that holds a node's value.
-pub(crate) fn pair_id(set_id: Option<&str>, uuid: &str, name: &str) -> String {
-    match set_id {
-        Some(set) => clean(&format!("{set}-{name}")),
-        None => clean(&format!("status-{uuid}-{name}")),
-    }
-}
-
-/// An id without what no id may have, as the reference makes them.
-fn clean(id: &str) -> String {
-    id.replace([':', '#'], ".")
-}
-
-impl Attrs {
-    /// An attribute has changed and has waited long enough.
-    pub(crate) fn write_or_elect(&mut self, now: Now, name: &str) {
-        if self.writer.is_us() {
-            self.write(now, name);
-        } else {
-            self.elect_if_needed(now);
-        }
-    }
-
-    fn write(&mut self, now: Now, name: &str) {
-        if self.delays.is_waiting(name) {
-            return;
-        }
-        self.writes.waiting.insert(name.to_owned());
-        self.write_next(now);
-    }
-
-    /// Writes every attribute; those that wait for further changes go on waiting
-    /// unless all are wanted `at_once`.
-    pub(crate) fn write_all(&mut self, now: Now, at_once: bool) {
-        for (name, attribute) in &mut self.table.attributes {
-            attribute.values.values_mut().for_each(|value| value.absent = false);
-            if at_once || attribute.forced {
-                self.delays.stop(name);
-            }
-            if !self.delays.is_waiting(name) {
-                self.writes.waiting.insert(name.clone());
-            }
-        }
-        self.write_next(now);
-    }
-
-    /// More is known of the nodes: perhaps the ids that were missing.
-    pub(crate) fn write_homeless(&mut self, now: Now) {
-        if !self.writer.is_us() || !self.writes.may_lack_ids {
-            return;
-        }
-        let homeless = self.table.attributes.iter().filter(|(_, attribute)| attribute.homeless);
-        let names: Vec<_> = homeless.map(|(name, _)| name.clone()).collect();
-        self.writes.may_lack_ids = !names.is_empty();
+        let incomplete = self.table.iter().filter(|(_, attribute)| attribute.lacks_node_id);
+        let names: Vec<String> = incomplete.map(|(name, _)| name.to_owned()).collect();
+        self.queue.may_lack_node_ids = !names.is_empty();
         for name in names {
-            self.write(now, &name);
+            self.write(&name);
         }
     }
 
-    /// The next request, unless one is under way.
-    pub(crate) fn write_next(&mut self, now: Now) {
-        // Without a CIB every attribute is private, and its change is only logged.
-        if !self.writes.calls.is_empty() || !(self.cib.is_ready() || self.config.stand_alone) {
+    /// Handles the result of a CIB call, if it was a write.
+    pub(crate) fn on_result(&mut self, call: i32, rc: i32) {
+        let Some(names) = self.queue.in_flight.remove(&call) else { return };
+        if rc != 0 {
+            self.queue.deleting.clear();
+            self.on_failure(rc, names);
+        }
+        if self.queue.in_flight.is_empty() {
+            // Otherwise each deletion would be repeated whenever another node's value changes.
+            for (name, host) in std::mem::take(&mut self.queue.deleting) {
+                self.table.mark_deleted_in_cib(&name, &host);
+            }
+            self.start_round();
+        }
+    }
+
+    fn on_failure(&mut self, rc: i32, names: BTreeSet<String>) {
+        let is_transient = TRANSIENT_ERRORS.contains(&rc);
+        let level = if is_transient { Level::Warning } else { Level::Error };
+        let list = names.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
+        let error = LegacyCode(rc).text();
+        self.out.log(level, format!("Could not write {list} to the CIB: {error} | rc={rc}"));
+        if !is_transient && names.len() > 1 {
+            // A single attribute may have caused the whole request to be refused.
+            return self.queue.retry_singly.extend(names);
+        }
+        for name in names {
+            let Some(attribute) = self.table.get(&name) else { continue };
+            // The ACLs would deny a retry as well.
+            if rc != EACCES && !self.queue.timers.is_running(&name) {
+                let delay = attribute.dampening().max(MIN_RETRY_DELAY);
+                self.queue.timers.start(&name, self.now.mono + delay);
+            }
+        }
+    }
+
+    /// Sends the next round of requests, unless one is in flight or the CIB is unavailable.
+    fn start_round(&mut self) {
+        if !self.queue.in_flight.is_empty() || !(self.cib.is_ready() || self.stand_alone) {
             return;
         }
-        while let Some(batches) = self.next_batches() {
-            for (user, batch) in batches.iter().filter(|(_, batch)| batch.len() > 0) {
-                self.send_batch(now, batch, user.as_deref());
+        debug_assert!(self.queue.deleting.is_empty(), "deletions belong to a round in flight");
+        // A round is empty if it has only private attributes or values that cannot be written.
+        while let Some(mut round) = self.next_round() {
+            round.retain(|_, batch| !batch.is_empty());
+            for (user, batch) in &round {
+                self.send_batch(batch, user.as_deref());
             }
-            if batches.values().any(|batch| batch.len() > 0) {
+            if !round.is_empty() {
                 return;
             }
         }
     }
 
-    /// As many waiting attributes as fit into one round of requests.
-    fn next_batches(&mut self) -> Option<Batches> {
-        let names = self.writes.next_names();
+    /// Dequeues as many attributes as fit into one round. Returns `None` if none is queued.
+    fn next_round(&mut self) -> Option<Round> {
+        let names = self.queue.next_names();
         if names.is_empty() {
             return None;
         }
-        let (mut batches, mut count) = (Batches::new(), 0);
+        let (mut round, mut value_count) = (Round::new(), 0);
         for name in names {
-            if count >= VALUES {
+            if value_count >= MAX_VALUES_PER_ROUND {
                 break;
             }
-            self.writes.waiting.remove(&name);
-            count += self.collect(&name, &mut batches);
+            self.queue.queued.remove(&name);
+            value_count += self.add_to_round(&name, &mut round);
         }
-        Some(batches)
+        Some(round)
     }
 
-    /// Adds an attribute's values to the batches of their users, and returns how many it has.
-    fn collect(&mut self, name: &str, batches: &mut Batches) -> usize {
-        let Some(attribute) = self.table.attributes.get_mut(name) else { return 0 };
-        attribute.forced = false;
-        attribute.homeless = false;
-        let count = attribute.values.len();
-        if attribute.private || self.config.stand_alone {
+    /// Adds an attribute's values to the batches of their users. Returns the number of its values,
+    /// or 0 if it is private.
+    fn add_to_round(&mut self, name: &str, round: &mut Round) -> usize {
+        let Some(attribute) = self.table.begin_write(name) else { return 0 };
+        let count = attribute.values().len();
+        if attribute.private || self.stand_alone {
             let set = attribute.set_id.as_deref().unwrap_or("unspecified");
             let plural = if count == 1 { "" } else { "s" };
             let text = format!("Processed {count} private change{plural} for {name} (set {set})");
             if count > 0 {
-                self.log(Level::Info, text);
+                self.out.log(Level::Info, text);
             }
             return 0;
         }
-        let attribute = attribute.clone();
-        for value in attribute.values.values() {
-            match self.uuid_of(value) {
-                Some(uuid) => {
-                    let batch = batches.entry(value.user.clone()).or_default();
-                    batch.add(name, &attribute, &uuid, value);
-                }
-                None => self.has_no_home(name, value),
+        let mut lacks_node_id = false;
+        for value in attribute.values() {
+            if let Some(uuid) = self.cluster.uuid_of(value) {
+                round.entry(value.user.clone()).or_default().add(name, attribute, &uuid, value);
+                continue;
             }
+            lacks_node_id = true;
+            let text = format!(
+                "Cannot update {name}[{}]='{}' now because node's UUID is unknown (will retry if \
+                 learned)",
+                value.host,
+                value.current.as_deref().unwrap_or("(unset)")
+            );
+            self.out.log(Level::Notice, text);
+        }
+        if lacks_node_id {
+            self.table.mark_lacks_node_id(name);
+            self.queue.may_lack_node_ids = true;
         }
         count
     }
 
-    /// The modification of the status that would set all `targets` to `text`.
-    pub(crate) fn trial_write(&self, targets: &[Update], text: &str) -> String {
-        let mut batch = Batch::default();
-        for target in targets {
-            let known = self.table.get(&target.name).cloned();
-            let mut attribute = known.or_else(|| Attribute::of(target).ok()).unwrap_or_default();
-            let host = target.host.as_deref().unwrap_or(self.own_name());
-            let mut value = attribute.value_of(host).clone();
-            value.current = Some(text.to_owned());
-            value.remote |= target.remote;
-            // The update would store the ID that it claims for a node whose ID is not known yet.
-            if value.node == 0 && target.host.is_some() {
-                value.node = target.node;
-            }
-            let uuid = self.uuid_of(&value).unwrap_or_else(|| host.to_owned());
-            batch.add(&target.name, &attribute, &uuid, &value);
-        }
-        batch.modification()
-    }
-
-    fn has_no_home(&mut self, name: &str, value: &Value) {
-        if let Some(attribute) = self.table.attributes.get_mut(name) {
-            attribute.homeless = true;
-            self.writes.may_lack_ids = true;
-        }
-        let text = format!(
-            "Cannot update {name}[{}]='{}' now because node's UUID is unknown (will retry if learned)",
-            value.host,
-            value.current.as_deref().unwrap_or("(unset)")
-        );
-        self.log(Level::Notice, text);
-    }
-
-    /// The id of a value's node in the CIB.
-    fn uuid_of(&self, value: &Value) -> Option<String> {
-        if value.remote {
-            return Some(value.host.clone());
-        }
-        // Only the controller marks its updates as remote. Those of tools name just the node.
-        let remote = || self.cluster.peers().remote_named(&value.host)?.name.clone();
-        self.node_id_of(value).map(|node| node.to_string()).or_else(remote)
-    }
-
-    /// The cluster ID of a value's node. Updates that name the node do not carry it.
-    pub(crate) fn node_id_of(&self, value: &Value) -> Option<u32> {
-        if value.node > 0 {
-            return Some(value.node);
-        }
-        let is = |name: &Option<String>| {
-            name.as_deref().is_some_and(|name| name.eq_ignore_ascii_case(&value.host))
-        };
-        let peers = self.cluster.peers();
-        let peer = peers.iter().find(|(_, peer)| is(&peer.name)).and_then(|(_, peer)| peer.node);
-        let listed = || self.listed.iter().find(|(_, name)| is(name)).map(|(node, _)| *node);
-        peer.or_else(listed).map(|node| node.0)
-    }
-
-    fn send_batch(&mut self, now: Now, batch: &Batch, user: Option<&str>) {
-        let count = batch.len();
-        if !batch.sets.is_empty() {
+    fn send_batch(&mut self, batch: &Batch, user: Option<&str>) {
+        let names = batch.attribute_names();
+        if batch.sets_values() {
             let modification = batch.modification();
             let call = Call {
                 section: Some("status"),
@@ -363,88 +257,36 @@ impl Attrs {
                 data: Some(&modification),
                 ..Call::new(Operation::Modify)
             };
-            self.ask_cib(now, call, &batch.names);
+            self.send_call(call, names);
         }
-        self.writes.deleting.extend(batch.deleted.iter().cloned());
-        for deletions in batch.deletions.chunks(DELETIONS) {
-            let expression = deletions.join("|");
+        for expression in batch.deletions() {
             let call = Call {
                 section: Some(&expression),
                 options: CallOptions::XPATH.with(CallOptions::MULTIPLE),
                 user,
                 ..Call::new(Operation::Delete)
             };
-            self.ask_cib(now, call, &batch.names);
+            self.send_call(call, names);
         }
-        for (name, value) in &batch.values {
-            self.tell_of(now, name, value);
-        }
-        let names: Vec<&str> = batch.names.iter().take(10).map(String::as_str).collect();
-        let more = if batch.names.len() > names.len() { ", ..." } else { "" };
-        let text = format!("Writing {count} values of {}{more} to the CIB", names.join(", "));
-        self.log(Level::Info, text);
-    }
-
-    fn ask_cib(&mut self, now: Now, call: Call<'_>, names: &BTreeSet<String>) {
-        match self.cib.call(now, call) {
-            Some(number) => {
-                self.writes.calls.insert(number, names.clone());
+        for (name, value) in batch.values() {
+            if value.current.is_none() {
+                self.queue.deleting.push((name.clone(), value.host.clone()));
             }
-            None => self.writes.waiting.extend(names.iter().cloned()),
+            self.alerts.on_value_written(self.out, self.now, self.cluster, name, value);
         }
+        let listed: Vec<&str> = names.iter().take(10).map(String::as_str).collect();
+        let more = if names.len() > listed.len() { ", ..." } else { "" };
+        let count = batch.values().len();
+        let text = format!("Writing {count} values of {}{more} to the CIB", listed.join(", "));
+        self.out.log(Level::Info, text);
     }
 
-    /// A request has ended.
-    pub(crate) fn written(&mut self, now: Now, call: i32, rc: i32) {
-        let Some(names) = self.writes.calls.remove(&call) else { return };
-        if rc != 0 {
-            self.writes.deleting.clear();
-            self.not_written(now, rc, names);
-        }
-        if self.writes.calls.is_empty() {
-            self.note_absent();
-            self.write_next(now);
-        }
-    }
-
-    /// All that was to be deleted is: it need not be deleted again with each change
-    /// of another node's value.
-    fn note_absent(&mut self) {
-        for (name, host) in std::mem::take(&mut self.writes.deleting) {
-            let attribute = self.table.attributes.get_mut(&name);
-            if let Some(value) = attribute.and_then(|attribute| attribute.values.get_mut(&host)) {
-                value.absent = value.current.is_none();
+    fn send_call(&mut self, call: Call<'_>, names: &BTreeSet<String>) {
+        match self.cib.call(self.now, call) {
+            Some(call_id) => {
+                self.queue.in_flight.insert(call_id, names.clone());
             }
-        }
-    }
-
-    fn not_written(&mut self, now: Now, rc: i32, names: BTreeSet<String>) {
-        let passes = PASSING.contains(&rc);
-        let level = if passes { Level::Warning } else { Level::Error };
-        let all = names.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
-        let why = LegacyCode(rc).text();
-        self.log(level, format!("Could not write {all} to the CIB: {why} | rc={rc}"));
-        if !passes && names.len() > 1 {
-            // One of them may be why all were refused.
-            return self.writes.alone.extend(names);
-        }
-        for name in names {
-            let Some(attribute) = self.table.get(&name) else { continue };
-            // Who may not write it today may not in two seconds.
-            if rc != EACCES && !self.delays.is_waiting(&name) {
-                let dampening = Duration::from_millis(attribute.dampening_ms);
-                self.delays.start(&name, now.mono + dampening.max(AGAIN));
-            }
-        }
-    }
-
-    /// After the CIB manager was away nobody knows what it has.
-    pub(crate) fn cib_is_back(&mut self, now: Now) {
-        self.log(Level::Notice, "Reconnected to the CIB manager".into());
-        self.ask_level(now);
-        self.ask_alerts(now);
-        if self.writer.is_us() {
-            self.write_all(now, false);
+            None => self.queue.queued.extend(names.iter().cloned()),
         }
     }
 }
@@ -455,8 +297,8 @@ mod tests {
 
     #[test]
     fn who_always_waits_is_not_always_first() {
-        let waiting = ["busy", "shutdown"].map(String::from).into();
-        let mut writes = Writes { waiting, ..Writes::default() };
-        assert_eq!([(); 3].map(|()| writes.next_names().remove(0)), ["busy", "shutdown", "busy"]);
+        let queued = ["busy", "shutdown"].map(String::from).into();
+        let mut queue = WriteQueue { queued, ..WriteQueue::default() };
+        assert_eq!([(); 3].map(|()| queue.next_names().remove(0)), ["busy", "shutdown", "busy"]);
     }
 }

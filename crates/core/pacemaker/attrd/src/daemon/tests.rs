@@ -1,5 +1,5 @@
-//! Attribute managers in clusters of their own: one order of messages for all that are
-//! together, and one CIB.
+//! Tests of several attribute managers in a simulated cluster. Each partition has one message order
+//! and one CIB.
 
 mod access;
 mod cluster;

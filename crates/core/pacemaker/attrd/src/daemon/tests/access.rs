@@ -25,7 +25,7 @@ fn update(name: &str, value: &str) -> String {
     format!(r#"<x task="update" attr_name="{name}" attr_value="{value}"/>"#)
 }
 
-fn guarded(nodes: u32) -> World {
+fn with_acls(nodes: u32) -> World {
     let mut world = World::new(nodes);
     world.modify_cib("configuration", ACLS);
     world
@@ -37,9 +37,9 @@ fn in_cib(world: &World, name: &str, node: u32) -> Option<String> {
 
 #[test]
 fn a_reader_changes_nothing() {
-    let mut world = guarded(2);
-    world.ask(1, &update("first", "100"));
-    world.ask(1, &update("fail-count-r#start_0", "1"));
+    let mut world = with_acls(2);
+    world.request(1, &update("first", "100"));
+    world.request(1, &update("fail-count-r#start_0", "1"));
     world.deliver_all();
     let before = (world.members[&2].attrs.table.clone(), world.in_cib(0));
     for text in [
@@ -55,50 +55,50 @@ fn a_reader_changes_nothing() {
         r#"<x task="clear-failure"/>"#,
         r#"<x task="peer-remove" attr_host="N1"/>"#,
     ] {
-        let conn = world.ask_as(1, READER, text);
+        let conn = world.request_as(1, READER, text);
         world.deliver_all();
-        assert!(world.told(1, conn).concat().contains(DENIED), "{text}");
+        assert!(world.replies(1, conn).concat().contains(DENIED), "{text}");
         assert_eq!((world.members[&2].attrs.table.clone(), world.in_cib(0)), before, "{text}");
     }
-    world.ask(1, &update("second", "100"));
+    world.request(1, &update("second", "100"));
     world.deliver_all();
     assert_eq!(in_cib(&world, "second", 1).as_deref(), Some("100"));
 }
 
 #[test]
 fn a_request_without_room_for_its_user_is_refused() {
-    let mut world = guarded(1);
+    let mut world = with_acls(1);
     let padding: String = (0..1021).map(|number| format!(" a{number}=''")).collect();
-    world.ask_as(1, READER, &update("first", "1").replace("/>", &format!("{padding}/>")));
+    world.request_as(1, READER, &update("first", "1").replace("/>", &format!("{padding}/>")));
     world.deliver_all();
     assert_eq!(in_cib(&world, "first", 1), None);
 }
 
 #[test]
 fn a_user_changes_what_the_acls_permit() {
-    let mut world = guarded(2);
-    world.ask_as(2, OWNER, &update("mine", "1"));
-    let other = world.ask_as(2, OWNER, &update("other", "1"));
+    let mut world = with_acls(2);
+    world.request_as(2, OWNER, &update("mine", "1"));
+    let other = world.request_as(2, OWNER, &update("other", "1"));
     world.deliver_all();
     assert_eq!(
         world.in_cib(0).into_iter().collect::<Vec<_>>(),
         [(("mine".into(), "2".into()), "1".into())]
     );
-    assert!(world.told(2, other).concat().contains(DENIED));
+    assert!(world.replies(2, other).concat().contains(DENIED));
 }
 
 #[test]
 fn root_acting_for_a_user_has_that_users_rights() {
-    let mut world = guarded(1);
+    let mut world = with_acls(1);
     let text = r#"<x task="update" attr_name="a" attr_value="1" attr_user="user1000"/>"#;
-    let conn = world.ask(1, text);
-    assert!(world.told(1, conn).concat().contains(DENIED));
+    let conn = world.request(1, text);
+    assert!(world.replies(1, conn).concat().contains(DENIED));
 }
 
 #[test]
 fn without_acls_every_client_may_update() {
     let mut world = World::new(1);
-    world.ask_as(1, READER, &update("a", "1"));
+    world.request_as(1, READER, &update("a", "1"));
     world.deliver_all();
     assert_eq!(in_cib(&world, "a", 1).as_deref(), Some("1"));
 }
@@ -106,7 +106,7 @@ fn without_acls_every_client_may_update() {
 /// Upstream's daemon broadcasts a user's update without checking it.
 #[test]
 fn an_unchecked_update_from_a_peer_neither_reaches_the_cib_nor_blocks_root() {
-    let mut world = guarded(2);
+    let mut world = with_acls(2);
     let from_upstream = |world: &mut World, name: &str| {
         let text = format!(
             r#"<x task="update" attr_name="{name}" attr_value="0" attr_host="n1" attr_user="user1000"/>"#
@@ -123,32 +123,32 @@ fn an_unchecked_update_from_a_peer_neither_reaches_the_cib_nor_blocks_root() {
         };
         let now = world.now();
         let writer = &mut world.members.get_mut(&1).expect("running").attrs;
-        writer.message(now, &received);
-        writer.settle(now);
+        writer.on_peer_message(now, &received);
+        writer.drain(now);
         world.pump(1);
     };
-    world.ask(1, &update("first", "100"));
+    world.request(1, &update("first", "100"));
     world.deliver_all();
     from_upstream(&mut world, "first");
     from_upstream(&mut world, "second");
-    world.ask(2, &update("second", "100"));
+    world.request(2, &update("second", "100"));
     world.deliver_all();
     assert_eq!(in_cib(&world, "first", 1).as_deref(), Some("100"));
     assert_eq!(in_cib(&world, "second", 1), None);
     assert_eq!(in_cib(&world, "second", 2).as_deref(), Some("100"));
-    world.ask(1, &update("second", "0"));
+    world.request(1, &update("second", "0"));
     world.deliver_all();
     assert_eq!(in_cib(&world, "second", 1).as_deref(), Some("0"));
 }
 
 #[test]
 fn a_secret_is_neither_logged_nor_told_to_a_reader() {
-    let mut world = guarded(1);
-    world.ask(1, &update("db_password", "x1y2"));
+    let mut world = with_acls(1);
+    world.request(1, &update("db_password", "x1y2"));
     world.deliver_all();
-    for (uid, is_told) in [(READER, false), (0, true)] {
-        let conn = world.ask_as(1, uid, r#"<x task="query" attr_name="db_password"/>"#);
-        assert_eq!(world.told(1, conn).concat().contains("x1y2"), is_told);
+    for (uid, is_shown) in [(READER, false), (0, true)] {
+        let conn = world.request_as(1, uid, r#"<x task="query" attr_name="db_password"/>"#);
+        assert_eq!(world.replies(1, conn).concat().contains("x1y2"), is_shown);
     }
     assert!(!world.members[&1].logs.concat().contains("x1y2"));
 }

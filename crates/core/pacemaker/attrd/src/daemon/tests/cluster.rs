@@ -1,4 +1,4 @@
-//! Some nodes, each with an attribute manager, a CIB for each partition, and clients.
+//! A simulated cluster: an attribute manager on each node, a CIB for each partition, and clients.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use cib::{Call, CallOptions, Cib};
 use ha_xml::{Document, Form};
 use messaging::cluster::{Destination, Processes, Received};
-use messaging::election::{ProcessorTime, State};
+use messaging::election::ProcessorTime;
 use messaging::ipc::{Clients, Codec, Flags, Users};
 use pcmk_proto::attrd::SERVICE;
 use pcmk_types::FeatureSet;
@@ -15,21 +15,22 @@ use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Output};
 use sansio::{Core, Mono, Now, Wall};
 
-use crate::{Attrs, Config, Patterns};
+use crate::peers::LocalNode;
+use crate::{Attrs, Config, PatternError, Patterns};
 
-struct Age(u64);
+struct FixedCpuTime(u64);
 
-impl ProcessorTime for Age {
+impl ProcessorTime for FixedCpuTime {
     fn user_time(&self) -> Duration {
         Duration::from_micros(self.0)
     }
 }
 
-/// Patterns that are the beginning of names.
+/// Treats a pattern as a prefix of the name.
 struct Prefixes;
 
 impl Patterns for Prefixes {
-    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, String> {
+    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, PatternError> {
         if pattern.contains('(') {
             return Err("Unmatched (".into());
         }
@@ -37,9 +38,9 @@ impl Patterns for Prefixes {
     }
 }
 
-struct Names;
+struct TestUsers;
 
-impl Users for Names {
+impl Users for TestUsers {
     fn name(&self, uid: u32) -> Option<String> {
         (uid == 0).then(|| "root".to_owned()).or_else(|| Some(format!("user{uid}")))
     }
@@ -49,40 +50,40 @@ pub(super) fn name(node: u32) -> String {
     format!("n{node}")
 }
 
-/// A node that runs.
+/// A running node.
 pub(super) struct Member {
     pub(super) attrs: Attrs,
-    /// What the group has for it.
+    /// The messages that the process group has yet to deliver to it.
     inbox: VecDeque<Received>,
-    /// What clients were told, by their connections.
-    pub(super) told: BTreeMap<u64, Vec<String>>,
+    /// The replies to its clients, by connection.
+    pub(super) replies: BTreeMap<u64, Vec<String>>,
     /// Its log lines.
     pub(super) logs: Vec<String>,
-    /// What it sent to the executor.
+    /// Its requests to the executor.
     pub(super) to_executor: Vec<String>,
     clients: Clients,
     next_conn: u64,
 }
 
-/// All nodes. Those of a partition have one CIB.
+/// All nodes. The nodes of a partition share one CIB.
 pub(super) struct World {
     pub(super) ms: u64,
     pub(super) members: BTreeMap<u32, Member>,
     pub(super) partitions: Vec<BTreeSet<u32>>,
     pub(super) cibs: Vec<Cib>,
-    lives: u64,
-    /// The CIB manager refuses everything.
+    launches: u64,
+    /// The CIB manager denies every modification.
     pub(super) refusing: bool,
-    /// Names come after their nodes, as where corosync.conf has none.
+    /// A node's name becomes known only after it joins, as when corosync.conf has no names.
     pub(super) nameless: bool,
     /// The CIB manager answers no request.
     pub(super) is_cib_stalled: bool,
-    /// Neither does the executor.
+    /// The executor answers no request.
     pub(super) is_executor_stalled: bool,
 }
 
 impl World {
-    /// All nodes together, at rest.
+    /// A cluster with one partition, in which all startup activity is over.
     pub(super) fn new(nodes: u32) -> Self {
         Self::at(FeatureSet::LOWEST, nodes)
     }
@@ -95,7 +96,7 @@ impl World {
             members: BTreeMap::new(),
             partitions: vec![nodes.clone()],
             cibs: vec![cib],
-            lives: 0,
+            launches: 0,
             refusing: false,
             nameless: false,
             is_cib_stalled: false,
@@ -104,7 +105,20 @@ impl World {
         for node in nodes {
             world.start(node);
         }
-        world.rest();
+        world.settle();
+        world
+    }
+
+    /// A single node with an alert for all attributes.
+    pub(super) fn with_alert() -> Self {
+        let mut world = Self::new(1);
+        let alerts = r#"<configuration><alerts><alert id="a" path="/a">
+            <select><select_attributes/></select></alert></alerts></configuration>"#;
+        world.modify_cib("configuration", alerts);
+        // The simulated CIB sends no notifications, but the daemon reads the alerts when it starts.
+        world.kill(1);
+        world.start(1);
+        world.settle();
         world
     }
 
@@ -113,21 +127,21 @@ impl World {
         Now { mono, wall: Wall(1_700_000_000_000_000_000), utc_offset_s: 0 }
     }
 
-    fn place(&self, node: u32) -> usize {
+    fn partition_of(&self, node: u32) -> usize {
         self.partitions
             .iter()
             .position(|part| part.contains(&node))
             .expect("every node has a place")
     }
 
-    /// Who runs and is with this node.
+    /// The running nodes in this node's partition, including itself.
     fn neighbours(&self, node: u32) -> Vec<u32> {
-        let part = &self.partitions[self.place(node)];
+        let part = &self.partitions[self.partition_of(node)];
         part.iter().copied().filter(|other| self.members.contains_key(other)).collect()
     }
 
-    /// All who are there have had every message of before when they see a node come or
-    /// go, as the group promises.
+    /// Starts a daemon. As with CPG, all earlier messages are delivered before the membership
+    /// change.
     pub(super) fn start(&mut self, node: u32) {
         self.launch(node, false);
     }
@@ -137,7 +151,7 @@ impl World {
         self.deliver_all();
         self.members.remove(&node);
         for other in self.neighbours(node) {
-            self.sees(other, node, false);
+            self.notify_membership(other, node, false);
         }
     }
 
@@ -148,7 +162,7 @@ impl World {
 
     /// Starts a daemon while messages are still in flight, which it does not receive.
     pub(super) fn launch_at_once(&mut self, node: u32, respawned: bool) {
-        self.lives += 1;
+        self.launches += 1;
         let attrs = Attrs::new(Config {
             cluster: messaging::cpg::Config {
                 kind: Some(messaging::cluster::Kind::ATTRD),
@@ -163,18 +177,18 @@ impl World {
             stand_alone: false,
             codec: Codec::default(),
             cluster_uid: Some(189),
-            seed: self.lives,
+            seed: self.launches,
             feature_limit: FeatureSet::HIGHEST,
-            age: Arc::new(Age(1_000_000 - self.lives)),
+            age: Arc::new(FixedCpuTime(1_000_000 - self.launches)),
             patterns: Arc::new(Prefixes),
-            users: Arc::new(Names),
+            users: Arc::new(TestUsers),
         })
         .respawned(respawned);
         let clients = Clients::new(Codec::default(), None, 0);
         let member = Member {
             attrs,
             inbox: VecDeque::new(),
-            told: BTreeMap::new(),
+            replies: BTreeMap::new(),
             logs: Vec::new(),
             to_executor: Vec::new(),
             clients,
@@ -183,39 +197,39 @@ impl World {
         self.members.insert(node, member);
         self.pump(node);
         for other in self.neighbours(node) {
-            self.sees(other, node, true);
+            self.notify_membership(other, node, true);
             if other != node {
-                self.sees(node, other, true);
+                self.notify_membership(node, other, true);
             }
         }
         let now = self.now();
         if let Some(member) = self.members.get_mut(&node) {
-            member.attrs.joined(now, Node(node), name(node));
-            member.attrs.settle(now);
+            member.attrs.on_joined(now, &LocalNode { id: Node(node), name: name(node) });
+            member.attrs.drain(now);
         }
         self.pump(node);
     }
 
-    /// One node learns that another has come or gone.
-    fn sees(&mut self, node: u32, other: u32, there: bool) {
+    /// Notifies `node` that `other` has joined or left the process group.
+    fn notify_membership(&mut self, node: u32, other: u32, is_online: bool) {
         let now = self.now();
         let Some(member) = self.members.get_mut(&node) else { return };
-        member.attrs.cluster.with_peers(|peers| {
+        member.attrs.cluster.with_cache(|peers| {
             let name = name(other);
             let key = peers.get(other, Some(&*name).filter(|_| !self.nameless));
-            peers.set_processes(now, key, Processes::CPG, there);
-            if there {
+            peers.set_processes(now, key, Processes::CPG, is_online);
+            if is_online {
                 peers.get(other, Some(&name));
             }
         });
-        member.attrs.settle(now);
+        member.attrs.drain(now);
         self.pump(node);
     }
 
-    /// A node ends; the others see it, and the DC forgets its attributes.
+    /// Stops a whole node. Its peers notice, and the DC erases its attributes from the CIB.
     pub(super) fn kill(&mut self, node: u32) {
         self.crash(node);
-        self.forget_in_cib(self.place(node), node);
+        self.erase_in_cib(self.partition_of(node), node);
     }
 
     /// Merges XML into a section of the first CIB, as another client would.
@@ -231,19 +245,19 @@ impl World {
         assert!(outcome.is_ok(), "{:?}", outcome.reason);
     }
 
-    pub(super) fn forget_in_cib(&mut self, part: usize, node: u32) {
+    pub(super) fn erase_in_cib(&mut self, part: usize, node: u32) {
         let path = format!("//node_state[@id='{node}']/transient_attributes");
         let options = CallOptions::XPATH;
         let call = Call { section: Some(&path), options, ..Call::new(cib::Operation::Delete) };
         assert!(self.cibs[part].perform(&call).is_ok());
     }
 
-    /// The nodes fall into these parts. Messages that were sent before have come to all.
-    pub(super) fn part(&mut self, parts: Vec<BTreeSet<u32>>) {
+    /// Repartitions the cluster, after delivering all messages in flight.
+    pub(super) fn repartition(&mut self, parts: Vec<BTreeSet<u32>>) {
         self.deliver_all();
         let old = std::mem::replace(&mut self.partitions, parts);
         let cibs = self.partitions.iter().map(|part| {
-            // Of those who come together the CIB of the largest old part counts.
+            // When partitions merge, the CIB of the largest one is kept.
             let common = |old: &BTreeSet<u32>| old.intersection(part).count();
             let best = (0..old.len()).max_by_key(|at| (common(&old[*at]), *at)).unwrap_or(0);
             self.cibs[best].clone()
@@ -258,24 +272,24 @@ impl World {
                 let (was, is) =
                     (together(&old, node, other), together(&self.partitions, node, other));
                 if was != is {
-                    self.sees(*node, *other, is);
+                    self.notify_membership(*node, *other, is);
                 }
             }
         }
         for part in 0..self.partitions.len() {
             let gone: Vec<u32> =
                 (1..=9).filter(|node| !self.partitions[part].contains(node)).collect();
-            gone.into_iter().for_each(|node| self.forget_in_cib(part, node));
+            gone.into_iter().for_each(|node| self.erase_in_cib(part, node));
         }
-        // Whose CIB was replaced hears of it.
+        // Every node is notified that its CIB was replaced.
         let notice = r#"<notify t="cib_notify" subt="cib_refresh_notify" cib_change_section="7"/>"#;
         for node in nodes {
-            self.cib_says(node, Channel::Event, 0, notice);
+            self.send_from_cib(node, Channel::Event, 0, notice);
             self.pump(node);
         }
     }
 
-    fn cib_says(&mut self, node: u32, channel: Channel, id: i32, text: &str) {
+    fn send_from_cib(&mut self, node: u32, channel: Channel, id: i32, text: &str) {
         let codec = Codec::default();
         let frame = match channel {
             Channel::Response => codec.response(id, Flags::NONE, text.as_bytes()),
@@ -292,11 +306,11 @@ impl World {
         }
     }
 
-    /// Does what a node wants done: messages go to the group, the CIB answers.
+    /// Performs a node's outputs: sends its messages to the group and answers its CIB requests.
     pub(super) fn pump(&mut self, node: u32) {
         loop {
             let Some(member) = self.members.get_mut(&node) else { return };
-            let sent = std::mem::take(&mut member.attrs.sent);
+            let sent = member.attrs.cluster.take_sent();
             let output = member.attrs.poll_output();
             if sent.is_empty() && output.is_none() {
                 return;
@@ -309,12 +323,12 @@ impl World {
                     self.input(node, Input::Connected { conn, peer: Credentials::default() });
                 }
                 Some(Output::Frame { conn, frame }) if conn.0 >= 1 << 32 => {
-                    self.tell(node, conn, &frame);
+                    self.record_reply(node, conn, &frame);
                 }
                 Some(Output::Frame { conn, frame }) if conn.0 > 2 * messaging::cpg::CONNS => {
-                    self.ask_executor(node, conn, &frame);
+                    self.answer_executor_request(node, conn, &frame);
                 }
-                Some(Output::Frame { frame, .. }) => self.ask_cib(node, &frame),
+                Some(Output::Frame { frame, .. }) => self.answer_cib_request(node, &frame),
                 Some(Output::Log { text, .. }) => {
                     self.members.get_mut(&node).expect("running").logs.push(text);
                 }
@@ -345,13 +359,13 @@ impl World {
         }
     }
 
-    /// A node gets its next message, if there is one.
+    /// Delivers a node's next message, and returns whether there was one.
     pub(super) fn deliver(&mut self, node: u32) -> bool {
         let now = self.now();
         let Some(member) = self.members.get_mut(&node) else { return false };
         let Some(message) = member.inbox.pop_front() else { return false };
-        member.attrs.message(now, &message);
-        member.attrs.settle(now);
+        member.attrs.on_peer_message(now, &message);
+        member.attrs.drain(now);
         self.pump(node);
         true
     }
@@ -366,8 +380,8 @@ impl World {
         panic!("they never stop talking");
     }
 
-    /// So much time passes; deadlines are kept.
-    pub(super) fn pass(&mut self, ms: u64) {
+    /// Advances the clock and handles the timers that are due.
+    pub(super) fn advance(&mut self, ms: u64) {
         self.ms += ms;
         let now = self.now();
         for node in self.members.keys().copied().collect::<Vec<_>>() {
@@ -380,16 +394,16 @@ impl World {
         }
     }
 
-    /// Until nobody has anything to say or to wait for.
-    pub(super) fn rest(&mut self) {
+    /// Runs until all messages are delivered and all timers have expired.
+    pub(super) fn settle(&mut self) {
         for _ in 0..40 {
             self.deliver_all();
-            self.pass(10_000);
+            self.advance(10_000);
         }
         self.deliver_all();
     }
 
-    fn ask_executor(&mut self, node: u32, conn: Conn, frame: &Frame) {
+    fn answer_executor_request(&mut self, node: u32, conn: Conn, frame: &Frame) {
         if self.is_executor_stalled {
             return;
         }
@@ -400,7 +414,7 @@ impl World {
         self.input(node, Input::Frame { conn, frame });
     }
 
-    fn ask_cib(&mut self, node: u32, frame: &Frame) {
+    fn answer_cib_request(&mut self, node: u32, frame: &Frame) {
         let read = Codec::default().read(frame).expect("readable");
         let request = Document::parse(&read.text).expect("XML");
         let root = request.root();
@@ -409,11 +423,11 @@ impl World {
             (_, Some("register")) => r#"<x cib_op="register" cib_clientid="tok"/>"#.to_owned(),
             _ if self.is_cib_stalled => return,
             _ => {
-                let answer = self.perform(self.place(node), root);
-                return self.cib_says(node, Channel::Event, 0, &answer);
+                let answer = self.perform(self.partition_of(node), root);
+                return self.send_from_cib(node, Channel::Event, 0, &answer);
             }
         };
-        self.cib_says(node, Channel::Response, read.id, &answer);
+        self.send_from_cib(node, Channel::Response, read.id, &answer);
     }
 
     fn perform(&mut self, part: usize, root: ha_xml::NodeRef<'_>) -> String {
@@ -432,21 +446,21 @@ impl World {
         )
     }
 
-    fn tell(&mut self, node: u32, conn: Conn, frame: &Frame) {
+    fn record_reply(&mut self, node: u32, conn: Conn, frame: &Frame) {
         let text = Codec::default().read(frame).expect("readable").text;
         let text = String::from_utf8(text).expect("UTF-8");
         if let Some(member) = self.members.get_mut(&node) {
-            member.told.entry(conn.0).or_default().push(text);
+            member.replies.entry(conn.0).or_default().push(text);
         }
     }
 
-    /// A client of a node asks for something; its connection.
-    pub(super) fn ask_as(&mut self, node: u32, uid: u32, text: &str) -> u64 {
+    /// Sends a request from a new client with this user ID, and returns the client's connection.
+    pub(super) fn request_as(&mut self, node: u32, uid: u32, text: &str) -> u64 {
         let Some(member) = self.members.get_mut(&node) else { return 0 };
         member.next_conn += 1;
         let conn = Conn(member.next_conn);
         let peer = Credentials { pid: 1, uid, gid: uid };
-        member.clients.accepted(conn, SERVICE, peer, &Names);
+        member.clients.accepted(conn, SERVICE, peer, &TestUsers);
         let frame = Codec::default().request(1, Flags::CLIENT_RESPONSE, text.as_bytes());
         self.input(node, Input::Accepted { conn, service: SERVICE.into(), peer });
         self.input(node, Input::Frame { conn, frame: frame.expect("short") });
@@ -454,22 +468,22 @@ impl World {
         conn.0
     }
 
-    pub(super) fn ask(&mut self, node: u32, text: &str) -> u64 {
-        self.ask_as(node, 0, text)
+    pub(super) fn request(&mut self, node: u32, text: &str) -> u64 {
+        self.request_as(node, 0, text)
     }
 
-    /// What a client was told.
-    pub(super) fn told(&self, node: u32, conn: u64) -> Vec<String> {
-        self.members[&node].told.get(&conn).cloned().unwrap_or_default()
+    /// The replies that a client has received.
+    pub(super) fn replies(&self, node: u32, conn: u64) -> Vec<String> {
+        self.members[&node].replies.get(&conn).cloned().unwrap_or_default()
     }
 
-    /// What a node answers to a query.
+    /// The value in a node's attribute table.
     pub(super) fn value(&self, node: u32, attribute: &str, host: u32) -> Option<&str> {
         self.members[&node].attrs.table.value(attribute, &name(host))
     }
 
     pub(super) fn writers(&self) -> Vec<u32> {
-        let won = |member: &Member| member.attrs.writer.state() == State::Won;
+        let won = |member: &Member| member.attrs.election.is_writer();
         self.members.iter().filter(|(_, member)| won(member)).map(|(node, _)| *node).collect()
     }
 

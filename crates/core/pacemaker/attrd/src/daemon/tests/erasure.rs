@@ -11,12 +11,12 @@ fn remaining(feature_set: FeatureSet, node: u32, crmd: &str) -> usize {
         let crmd = if id == node { crmd } else { "1700000001" };
         let state = format!(r#"<node_state id="{id}" uname="n{id}" crmd="{crmd}"/>"#);
         world.modify_cib("status", &format!("<status>{state}</status>"));
-        world.ask(id, r#"<x task="update" attr_name="mark" attr_value="1"/>"#);
+        world.request(id, r#"<x task="update" attr_name="mark" attr_value="1"/>"#);
     }
-    world.rest();
+    world.settle();
     assert_eq!(world.in_cib(0).len(), 3);
     world.crash(node);
-    world.rest();
+    world.settle();
     world.in_cib(0).len()
 }
 

@@ -2,7 +2,7 @@
 
 use super::cluster::World;
 
-/// Private attributes are not written to the CIB.
+/// A request that sets the attributes `aN`, with `more` as additional fields of each part.
 fn updates(names: impl Iterator<Item = usize>, more: &str) -> String {
     let update = |name| format!(r#"<op attr_name="a{name}" attr_value="1" {more}/>"#);
     format!(r#"<x task="update">{}</x>"#, String::from_iter(names.map(update)))
@@ -16,10 +16,10 @@ fn count_logged(world: &World, text: &str) -> usize {
 fn attribute_names_are_limited() {
     let mut world = World::new(1);
     for first in (0..100_000).step_by(1000) {
-        world.ask(1, &updates(first..first + 1000, r#"attr_is_private="1""#));
+        world.request(1, &updates(first..first + 1000, r#"attr_is_private="1""#));
         world.deliver_all();
     }
-    world.ask(1, r#"<x task="update" attr_name="last" attr_value="1"/>"#);
+    world.request(1, r#"<x task="update" attr_name="last" attr_value="1"/>"#);
     world.deliver_all();
     assert_eq!((world.value(1, "a99000", 1), world.value(1, "last", 1)), (Some("1"), None));
     assert!(count_logged(&world, "the limit of 100000 attribute names") > 0);
@@ -29,24 +29,18 @@ fn attribute_names_are_limited() {
 fn pending_access_checks_are_limited() {
     let mut world = World::new(1);
     world.is_cib_stalled = true;
-    let ask = |_| world.ask_as(1, 1000, r#"<x task="update" attr_name="a" attr_value="1"/>"#);
+    let ask = |_| world.request_as(1, 1000, r#"<x task="update" attr_name="a" attr_value="1"/>"#);
     let conns = Vec::from_iter((0..1001).map(ask));
-    assert_eq!(world.told(1, conns[999]), [""; 0]);
-    assert!(world.told(1, conns[1000]).concat().contains(r#"status="75""#));
+    assert_eq!(world.replies(1, conns[999]), [""; 0]);
+    assert!(world.replies(1, conns[1000]).concat().contains(r#"status="75""#));
 }
 
 #[test]
 fn queued_alerts_are_limited() {
-    let mut world = World::new(1);
-    let alerts = r#"<configuration><alerts><alert id="a" path="/a">
-        <select><select_attributes/></select></alert></alerts></configuration>"#;
-    world.modify_cib("configuration", alerts);
-    world.kill(1);
-    world.start(1);
-    world.rest();
+    let mut world = World::with_alert();
     world.is_executor_stalled = true;
     for name in 0..1001 {
-        world.ask(1, &updates(name..name + 1, ""));
+        world.request(1, &updates(name..name + 1, ""));
         world.deliver_all();
     }
     assert_eq!(count_logged(&world, "the limit of 1000 alerts"), 1);

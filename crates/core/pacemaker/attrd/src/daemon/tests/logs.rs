@@ -35,7 +35,7 @@ fn requests_are_logged_as_upstream_logs_them() {
             "Ignoring invalid delay soon for attribute d",
         ),
     ] {
-        world.ask(1, &format!("<x {request}/>"));
+        world.request(1, &format!("<x {request}/>"));
         world.deliver_all();
         let logs = std::mem::take(&mut world.members.get_mut(&1).expect("running").logs);
         assert!(logs.iter().any(|logged| logged.ends_with(line)), "{line}: {logs:?}");
@@ -44,15 +44,8 @@ fn requests_are_logged_as_upstream_logs_them() {
 
 #[test]
 fn an_alert_has_the_id_of_a_node_that_the_update_names() {
-    let mut world = World::new(1);
-    let alerts = r#"<configuration><alerts><alert id="a" path="/a">
-        <select><select_attributes/></select></alert></alerts></configuration>"#;
-    world.modify_cib("configuration", alerts);
-    // The daemon reads the alerts when it starts.
-    world.kill(1);
-    world.start(1);
-    world.rest();
-    world.ask(1, r#"<x task="update" attr_name="a" attr_value="1" attr_host="N1"/>"#);
+    let mut world = World::with_alert();
+    world.request(1, r#"<x task="update" attr_name="a" attr_value="1" attr_host="N1"/>"#);
     world.deliver_all();
     let sent = world.members[&1].to_executor.concat();
     assert!(sent.contains(r#"CRM_alert_nodeid="1""#), "{sent}");

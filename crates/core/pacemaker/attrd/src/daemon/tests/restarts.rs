@@ -9,9 +9,9 @@ fn with_values(nodes: u32, node: u32, state: &str) -> World {
     let mut world = World::new(nodes);
     let status = format!(r#"<status><node_state id="{node}" uname="n{node}" {state}/></status>"#);
     world.modify_cib("status", &status);
-    world.ask(node, r#"<x task="update" attr_name="master-db#0" attr_value="100"/>"#);
-    world.ask(node, r#"<x task="update" attr_name="cpu" attr_value="4" attr_set="s" attr_set_type="utilization"/>"#);
-    world.rest();
+    world.request(node, r#"<x task="update" attr_name="master-db#0" attr_value="100"/>"#);
+    world.request(node, r#"<x task="update" attr_name="cpu" attr_value="4" attr_set="s" attr_set_type="utilization"/>"#);
+    world.settle();
     assert_eq!(world.in_cib(0).len(), 2);
     world
 }
@@ -19,21 +19,21 @@ fn with_values(nodes: u32, node: u32, state: &str) -> World {
 #[test]
 fn a_respawned_daemon_restores_its_nodes_values() {
     let since = r#"in_ccm="1700000000" crmd="1700000001" join="member""#;
-    // Alone, as the writer, and beside the writer.
+    // On a single node, on the writer, and on another node.
     for (nodes, node, state) in [(1, 1, MEMBER), (3, 1, MEMBER), (3, 2, MEMBER), (3, 2, since)] {
         let mut world = with_values(nodes, node, state);
         let before = world.in_cib(0);
         world.crash(node);
         world.launch(node, true);
         assert_eq!(world.in_cib(0), before, "the CIB never loses them");
-        world.rest();
+        world.settle();
         assert_eq!(world.in_cib(0), before);
         for other in 1..=nodes {
             assert_eq!(world.value(other, "master-db#0", node), Some("100"));
             assert_eq!(world.value(other, "cpu", node), Some("4"));
         }
-        world.ask(node, r#"<x task="update" attr_name="cpu"/>"#);
-        world.rest();
+        world.request(node, r#"<x task="update" attr_name="cpu"/>"#);
+        world.settle();
         assert_eq!(world.in_cib(0).len(), 1, "the restored value is in its old set");
     }
 }
@@ -42,9 +42,9 @@ fn a_respawned_daemon_restores_its_nodes_values() {
 fn a_value_set_while_the_daemon_was_down_stays() {
     let mut world = with_values(2, 2, MEMBER);
     world.crash(2);
-    world.ask(1, r#"<x task="update" attr_name="fail-count-r" attr_value="1" attr_host="n2" attr_host_id="2"/>"#);
+    world.request(1, r#"<x task="update" attr_name="fail-count-r" attr_value="1" attr_host="n2" attr_host_id="2"/>"#);
     world.launch(2, true);
-    world.rest();
+    world.settle();
     assert_eq!((world.value(2, "fail-count-r", 2), world.in_cib(0).len()), (Some("1"), 3));
 }
 
@@ -60,7 +60,7 @@ fn any_other_start_erases_the_values() {
         let mut world = with_values(2, 2, state);
         world.crash(2);
         world.launch(2, respawned);
-        world.rest();
+        world.settle();
         assert_eq!((world.value(1, "cpu", 2), world.in_cib(0).len()), (None, 0), "{state}");
     }
 }
@@ -68,9 +68,9 @@ fn any_other_start_erases_the_values() {
 #[test]
 fn an_update_for_a_known_remote_node_needs_no_flag() {
     let mut world = World::new(2);
-    world.ask(1, r#"<x task="update" attr_name="a" attr_host="far" attr_is_remote="1"/>"#);
-    world.ask(2, r#"<x task="update" attr_name="color" attr_value="blue" attr_host="far"/>"#);
-    world.rest();
+    world.request(1, r#"<x task="update" attr_name="a" attr_host="far" attr_is_remote="1"/>"#);
+    world.request(2, r#"<x task="update" attr_name="color" attr_value="blue" attr_host="far"/>"#);
+    world.settle();
     assert_eq!(world.in_cib(0)[&("color".to_owned(), "far".to_owned())], "blue");
 }
 
@@ -106,7 +106,7 @@ fn an_election_has_a_winner_although_the_feature_set_rises() {
         let mut world = World::new(3);
         world.crash(1);
         for member in world.members.values_mut() {
-            member.attrs.level = pcmk_types::FeatureSet::HIGHEST;
+            member.attrs.cib.set_feature_set(pcmk_types::FeatureSet::HIGHEST);
         }
         sansio::mutant::set(mutant);
         world.deliver_all();

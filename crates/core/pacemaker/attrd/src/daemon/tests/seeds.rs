@@ -1,4 +1,4 @@
-//! Clusters from seeds: whatever happens, when it is over all agree.
+//! Random updates, restarts and partitions. Afterwards, all nodes and the CIB must agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use sansio::Rng;
 use super::cluster::{World, name};
 
 fn seeds() -> u64 {
-    // Set by whoever wants more.
+    // Set this variable at build time to run more seeds.
     option_env!("ATTRS_SEEDS").and_then(|text| text.parse().ok()).unwrap_or(150)
 }
 
@@ -42,12 +42,12 @@ fn step(world: &mut World, rng: &mut Rng, nodes: u32) {
     match rng.below(40) {
         0..=14 => {
             let text = update(rng);
-            world.ask(node, &text);
+            world.request(node, &text);
         }
         15..=30 => {
             world.deliver(node);
         }
-        31..=34 => world.pass(rng.below(3000)),
+        31..=34 => world.advance(rng.below(3000)),
         35 if world.members.len() > 1 && world.members.contains_key(&node) => world.kill(node),
         35 | 36 if !world.members.contains_key(&node) => world.start(node),
         37 => {
@@ -56,33 +56,33 @@ fn step(world: &mut World, rng: &mut Rng, nodes: u32) {
                 parts[usize::from(rng.below(2) == 0)].insert(node);
             }
             parts.retain(|part| !part.is_empty());
-            world.part(parts);
+            world.repartition(parts);
         }
-        38 => world.part(vec![(1..=nodes).collect()]),
+        38 => world.repartition(vec![(1..=nodes).collect()]),
         39 => {
-            world.ask(node, r#"<x task="clear-failure" attr_resource="r"/>"#);
+            world.request(node, r#"<x task="clear-failure" attr_resource="r"/>"#);
         }
         _ => {}
     }
 }
 
-fn live(seed: u64) {
+fn run_seed(seed: u64) {
     let mut rng = Rng::new(seed);
     let nodes = 2 + below(&mut rng, 4);
     let mut world = World::new(nodes);
     for _ in 0..300 {
         step(&mut world, &mut rng, nodes);
     }
-    world.part(vec![(1..=nodes).collect()]);
+    world.repartition(vec![(1..=nodes).collect()]);
     for node in 1..=nodes {
         if !world.members.contains_key(&node) {
             world.start(node);
         }
     }
-    world.rest();
-    // Somebody writes when something changes, at the latest.
-    world.ask(1, r#"<x task="update" attr_name="last" attr_value="1"/>"#);
-    world.rest();
+    world.settle();
+    // A change forces an election if there is no writer yet.
+    world.request(1, r#"<x task="update" attr_name="last" attr_value="1"/>"#);
+    world.settle();
     assert_eq!(world.writers().len(), 1, "seed {seed}: one writer, not {:?}", world.writers());
     let first = values(&world, 1);
     for node in 2..=nodes {
@@ -90,7 +90,7 @@ fn live(seed: u64) {
     }
     let public =
         |(attribute, _): &(String, String)| attribute != "p" && attribute != "#attrd-protocol";
-    // Nobody knows the id of a node that never was there.
+    // A node that never joined has no known ID, so its values cannot be written.
     let there = |(_, id): &(String, String)| id.parse().is_ok_and(|id: u32| id <= nodes);
     let in_cib = |key: &(String, String)| public(key) && there(key);
     let expected: BTreeMap<_, _> = first.into_iter().filter(|(key, _)| in_cib(key)).collect();
@@ -100,11 +100,11 @@ fn live(seed: u64) {
 /// All values that a node knows, by attribute and the node's id.
 fn values(world: &World, node: u32) -> BTreeMap<(String, String), String> {
     let mut all = BTreeMap::new();
-    for (name, attribute) in &world.members[&node].attrs.table.attributes {
-        for value in attribute.values.values() {
+    for (name, attribute) in world.members[&node].attrs.table.iter() {
+        for value in attribute.values() {
             if let Some(current) = &value.current {
                 let id = value.host.trim_start_matches('n').to_owned();
-                all.insert((name.clone(), id), current.clone());
+                all.insert((name.to_owned(), id), current.clone());
             }
         }
     }
@@ -114,6 +114,6 @@ fn values(world: &World, node: u32) -> BTreeMap<(String, String), String> {
 #[test]
 fn at_rest_all_agree() {
     for seed in 0..seeds() {
-        live(seed);
+        run_seed(seed);
     }
 }
