@@ -1,166 +1,199 @@
-//! Clients: who asks how we are, and who orders the end.
+//! The IPC server, which answers `ping` and `quit` requests [PCMKD-10].
 
 use ha_xml::{Document, EditError, Form, NodeRef};
-use messaging::ipc::{Flags, Text, acknowledgement};
+use messaging::ipc::{Clients, Codec, Flags, IpcError, Text, Users, acknowledgement};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::ExitCode;
-use sansio::Now;
-use sansio::edge::{Conn, Frame, Level, Output};
+use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 
-use crate::daemon::{Phase, Supervisor};
+use crate::config::Config;
+use crate::phase::Phase;
+use crate::runtime::Runtime;
 
-impl Supervisor {
-    pub(crate) fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
-        let text = match self.clients.request(conn, frame) {
-            Ok(text) => text,
-            Err(why) => {
-                let label = self.label(conn);
-                let text = format!("Could not read message from client {label}: {why}");
-                return self.log(Level::Warning, text);
+/// What the reply to a ping reports.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Status {
+    pub(crate) phase: Phase,
+    /// When a liveness check last had an acceptable result, in seconds since the epoch.
+    pub(crate) last_progress_s: i64,
+}
+
+/// A request that has been answered, and on which the supervisor must act.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum ClientEvent {
+    PingFromSbd,
+    /// A privileged client has requested a shutdown.
+    Quit,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum ReplyError {
+    #[error(transparent)]
+    Xml(#[from] EditError),
+    #[error(transparent)]
+    Ipc(#[from] IpcError),
+}
+
+/// Privileges depend on the user ID alone, so no user names are needed.
+struct NoUserNames;
+
+impl Users for NoUserNames {
+    fn name(&self, _: u32) -> Option<String> {
+        None
+    }
+}
+
+pub(crate) struct IpcServer {
+    clients: Clients,
+}
+
+impl IpcServer {
+    pub(crate) fn new(config: &Config) -> Self {
+        let codec = Codec { buffer: config.buffer.max(messaging::ipc::BUFFER_MIN) };
+        Self { clients: Clients::new(codec, Some(config.cluster_user.uid), config.seed) }
+    }
+
+    pub(crate) fn accept(&mut self, conn: Conn, service: &str, peer: Credentials) {
+        self.clients.accepted(conn, service, peer, &NoUserNames);
+    }
+
+    pub(crate) fn on_closed(&mut self, conn: Conn) {
+        self.clients.closed(conn);
+    }
+
+    /// Decodes and answers a request.
+    pub(crate) fn on_frame(
+        &mut self,
+        rt: &mut Runtime,
+        conn: Conn,
+        frame: &Frame,
+        status: Status,
+    ) -> Option<ClientEvent> {
+        let message = match self.clients.request(conn, frame) {
+            Ok(message) => message,
+            Err(error) => {
+                let client = self.label(conn);
+                let text = format!("Could not read message from client {client}: {error}");
+                rt.log(Level::Warning, text);
+                return None;
             }
         };
-        match Document::parse(&text.text) {
-            Ok(request) => self.request(now, conn, &text, &request),
-            Err(why) => {
-                let label = self.label(conn);
-                self.log(Level::Warning, format!("Invalid XML from client {label}: {why}"));
-                self.acknowledge(conn, &text, ExitCode::PROTOCOL);
+        match Document::parse(&message.text) {
+            Ok(request) => self.on_request(rt, conn, &message, request.root(), status),
+            Err(error) => {
+                let client = self.label(conn);
+                rt.log(Level::Warning, format!("Invalid XML from client {client}: {error}"));
+                self.acknowledge(rt, conn, &message, ExitCode::PROTOCOL);
+                None
             }
         }
     }
 
-    fn label(&self, conn: Conn) -> String {
-        self.clients.get(conn).map_or("(gone)", |client| client.label()).to_owned()
-    }
-
-    fn request(&mut self, now: Now, conn: Conn, text: &Text, request: &Document) {
-        let root = request.root();
-        match root.attr("crm_task") {
-            Some("ping") => {
-                self.acknowledge(conn, text, ExitCode::INDETERMINATE);
-                self.pinged(conn, root);
-                if root.attr("crm_sys_from").is_some_and(|from| from.contains("sbd")) {
-                    self.seen_by_sbd(now, conn);
-                }
+    fn on_request(
+        &mut self,
+        rt: &mut Runtime,
+        conn: Conn,
+        message: &Text,
+        request: NodeRef<'_>,
+        status: Status,
+    ) -> Option<ClientEvent> {
+        match request.attr("crm_task").unwrap_or_default() {
+            "ping" => {
+                self.acknowledge(rt, conn, message, ExitCode::INDETERMINATE);
+                self.answer_ping(rt, conn, request, status);
+                request.attr("crm_sys_from")?.contains("sbd").then_some(ClientEvent::PingFromSbd)
             }
-            Some("quit") => {
-                self.acknowledge(conn, text, ExitCode::INDETERMINATE);
-                self.asked_to_quit(now, conn, root);
+            "quit" => {
+                self.acknowledge(rt, conn, message, ExitCode::INDETERMINATE);
+                self.answer_quit(rt, conn, request).then_some(ClientEvent::Quit)
             }
-            // We keep no peers that could be forgotten.
-            Some("rm_node_cache") => self.acknowledge(conn, text, ExitCode::OK),
+            // pacemakerd has no peer cache to remove a node from.
+            "rm_node_cache" => {
+                self.acknowledge(rt, conn, message, ExitCode::OK);
+                None
+            }
             task => {
-                let (task, label) = (task.unwrap_or_default(), self.label(conn));
-                let text_of_log =
-                    format!("Processed {task} request from IPC client {label}: Invalid request");
-                self.log(Level::Warning, text_of_log);
-                self.acknowledge(conn, text, ExitCode::INVALID_PARAM);
+                let client = self.label(conn);
+                let text =
+                    format!("Processed {task} request from IPC client {client}: Invalid request");
+                rt.log(Level::Warning, text);
+                self.acknowledge(rt, conn, message, ExitCode::INVALID_PARAM);
+                None
             }
         }
     }
 
-    fn acknowledge(&mut self, conn: Conn, text: &Text, status: ExitCode) {
-        let Some(ack) = acknowledgement(text.flags, "ack", "pcmk_ipc_dispatch", None, status)
-        else {
-            return;
-        };
-        let sent = self.clients.response(conn, text.id, Flags::SERVER_EVENT, ack.as_bytes());
-        if let Ok(frame) = sent {
-            self.out.push(Output::Frame { conn, frame });
-        }
-    }
-
-    fn pinged(&mut self, conn: Conn, request: NodeRef<'_>) {
-        let progress = self.progress_s.to_string();
+    fn answer_ping(&mut self, rt: &mut Runtime, conn: Conn, request: NodeRef<'_>, status: Status) {
+        let last_progress = status.last_progress_s.to_string();
         let attributes = [
             ("crm_subsystem", request.attr("crm_sys_to").unwrap_or_default()),
-            ("pacemakerd_state", self.phase.name()),
-            ("crm-timestamp", &progress),
+            ("pacemakerd_state", status.phase.name()),
+            ("crm-timestamp", &last_progress),
             ("result", "ok"),
         ];
-        let reply = reply(request, "handle_ping_request", "ping_response", &attributes);
-        self.answer(conn, reply);
+        let reply = build_reply(request, "handle_ping_request", "ping_response", &attributes);
+        self.send_reply(rt, conn, reply);
     }
 
-    /// What sbd has waited for, or we for it.
-    fn seen_by_sbd(&mut self, now: Now, conn: Conn) {
-        self.sbd_asked = true;
-        match self.phase {
-            Phase::Waiting => {
-                self.log(Level::Notice, "Received startup-trigger from SBD.");
-                self.start(now);
-            }
-            Phase::Stopped => {
-                self.log(Level::Notice, "Shutdown-complete-state passed to SBD.");
-                self.reported_to = Some(conn);
-            }
-            Phase::Connecting
-            | Phase::Searching
-            | Phase::Starting
-            | Phase::Running
-            | Phase::Stopping(_)
-            | Phase::Farewell => {}
-        }
-    }
-
-    /// Members of the cluster's group may connect, but whoever is restricted by
-    /// access control must not stop a node past it.
-    fn asked_to_quit(&mut self, now: Now, conn: Conn, request: NodeRef<'_>) {
-        let allowed = self.clients.get(conn).is_some_and(|client| client.privileged);
-        let status = if allowed { ExitCode::OK } else { ExitCode::INSUFFICIENT_PRIV };
-        let code = status.0.to_string();
-        let answer = reply(request, "handle_shutdown_request", "shutdown", &[("op-status", &code)]);
-        if allowed {
+    /// Returns whether the client may shut Pacemaker down. Members of the cluster group may
+    /// connect, but a user that ACLs restrict must not be able to stop a node this way.
+    fn answer_quit(&mut self, rt: &mut Runtime, conn: Conn, request: NodeRef<'_>) -> bool {
+        let is_allowed = self.clients.get(conn).is_some_and(|client| client.privileged);
+        if is_allowed {
             let text = format!(
                 "Shutting down in response to IPC request {} from {}",
                 request.attr("reference").unwrap_or("(unnamed)"),
                 request.attr("origin").unwrap_or("(unknown)")
             );
-            self.log(Level::Notice, text);
+            rt.log(Level::Notice, text);
         } else {
             let text =
                 format!("Ignoring shutdown request from unprivileged client {}", self.label(conn));
-            self.log(Level::Warning, text);
+            rt.log(Level::Warning, text);
         }
-        self.answer(conn, answer);
-        if allowed {
-            self.shut_down(now);
+        let status = if is_allowed { ExitCode::OK } else { ExitCode::INSUFFICIENT_PRIV };
+        let attributes = [("op-status", &*status.0.to_string())];
+        let reply = build_reply(request, "handle_shutdown_request", "shutdown", &attributes);
+        self.send_reply(rt, conn, reply);
+        is_allowed
+    }
+
+    fn acknowledge(&mut self, rt: &mut Runtime, conn: Conn, request: &Text, status: ExitCode) {
+        if let Some(ack) = acknowledgement(request.flags, "ack", "pcmk_ipc_dispatch", None, status)
+            && let Ok(frame) =
+                self.clients.response(conn, request.id, Flags::SERVER_EVENT, ack.as_bytes())
+        {
+            rt.push(Output::Frame { conn, frame });
         }
     }
 
-    fn answer(&mut self, conn: Conn, reply: Result<Vec<u8>, EditError>) {
-        let frame = reply.map_err(|why| why.to_string()).and_then(|reply| {
-            self.clients.event(Flags::NONE, &reply).map_err(|why| why.to_string())
-        });
-        match frame {
-            Ok(frame) => self.out.push(Output::Frame { conn, frame }),
-            Err(why) => {
-                let label = self.label(conn);
-                self.log(Level::Warning, format!("Could not send reply to client {label}: {why}"));
+    /// Sends a reply as an event. The response to the request was its acknowledgement.
+    fn send_reply(&mut self, rt: &mut Runtime, conn: Conn, reply: Result<String, ReplyError>) {
+        match reply.and_then(|xml| Ok(self.clients.event(Flags::NONE, xml.as_bytes())?)) {
+            Ok(frame) => rt.push(Output::Frame { conn, frame }),
+            Err(error) => {
+                let client = self.label(conn);
+                rt.log(Level::Warning, format!("Could not send reply to client {client}: {error}"));
             }
         }
     }
 
-    pub(crate) fn client_closed(&mut self, now: Now, conn: Conn) {
-        self.clients.closed(conn);
-        if self.reported_to == Some(conn) && self.phase == Phase::Stopped {
-            self.reported_to = None;
-            self.finish(now);
-        }
+    fn label(&self, conn: Conn) -> &str {
+        self.clients.get(conn).map_or("(gone)", |client| client.label())
     }
 }
 
-/// The reply to a request: sender and receiver change places.
-fn reply(
+/// The reply to a request, with sender and recipient swapped. Its data is one `tag` element.
+fn build_reply(
     request: NodeRef<'_>,
-    by: &str,
+    origin: &str,
     tag: &str,
     attributes: &[(&str, &str)],
-) -> Result<Vec<u8>, EditError> {
+) -> Result<String, ReplyError> {
     let mut document = Document::new("create_reply_adv")?;
     let root = document.root().id();
-    let head = [
-        ("origin", Some(by)),
+    let header = [
+        ("origin", Some(origin)),
         ("t", Some("crmd")),
         ("version", Some(FeatureSet::DEFAULT_TEXT)),
         ("subt", Some("response")),
@@ -170,15 +203,15 @@ fn reply(
         ("crm_sys_from", request.attr("crm_sys_to")),
         ("crm_host_to", request.attr("src").filter(|host| !host.is_empty())),
     ];
-    for (name, value) in head {
+    for (name, value) in header {
         if let Some(value) = value {
             document.set_attr(root, name, value)?;
         }
     }
-    let data = document.add_element(root, "crm_xml")?;
-    let data = document.add_element(data, tag)?;
+    let wrapper = document.add_element(root, "crm_xml")?;
+    let data = document.add_element(wrapper, tag)?;
     for (name, value) in attributes {
         document.set_attr(data, name, value)?;
     }
-    Ok(document.to_text(Form::default()).into_bytes())
+    Ok(document.to_text(Form::default()))
 }

@@ -1,4 +1,4 @@
-//! What the supervisor is built from, and its encoding for recordings.
+//! The supervisor's configuration, and its encoding for flight recordings.
 
 use std::time::Duration;
 
@@ -7,34 +7,31 @@ use sansio::setup::{self, SetupError};
 
 use crate::panic::PanicAction;
 
-/// What the supervisor is told at its start.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The folder of the daemons' programs.
-    pub programs: String,
-    /// What the daemons inherit; the supervisor adds to it.
+    /// The directory of the subdaemons' executables.
+    pub daemon_dir: String,
+    /// The environment that the subdaemons inherit. The supervisor adds to it.
     pub environment: Vec<(String, String)>,
-    /// Where each daemon has a folder of its own for its flight recording, if they
-    /// are to keep one.
-    pub recordings: Option<String>,
-    /// The cluster's user, with the group that clients must have first.
+    /// The directory in which each daemon has a subdirectory for its flight recording. Without one,
+    /// nothing is recorded.
+    pub recording_dir: Option<String>,
+    /// The account of `hacluster`. Its primary group is the one that IPC clients must belong to.
     pub cluster_user: Account,
-    /// The machine's name.
     pub host_name: String,
-    /// This process.
     pub pid: u32,
-    /// The buffer of connections, in bytes.
+    /// The size of an IPC connection's buffer in bytes.
     pub buffer: usize,
-    /// Makes the ids of clients, which grant nothing.
+    /// Used to generate client IDs. These grant no rights, so they need not be secret.
     pub seed: u64,
-    /// A daemon's unexpected end ends the machine (`PCMK_fail_fast`).
+    /// Whether the node panics when a subdaemon exits unexpectedly (`PCMK_fail_fast`).
     pub fail_fast: bool,
-    /// How the machine ends (`PCMK_panic_action`).
+    /// How the node panics (`PCMK_panic_action`).
     pub panic_action: PanicAction,
-    /// Start and end wait until sbd knows of them (`SBD_SYNC_RESOURCE_STARTUP`).
-    /// None: it is not set, and sbd's behaviour shows which default it was built with.
+    /// Whether startup and shutdown are synchronized with sbd (`SBD_SYNC_RESOURCE_STARTUP`). If it
+    /// is not set, sbd's behaviour shows which default it was built with.
     pub sbd_sync: Option<bool>,
-    /// Between the last daemon's end and our own (`PCMK_shutdown_delay`).
+    /// The time between the last subdaemon's exit and pacemakerd's own (`PCMK_shutdown_delay`).
     pub shutdown_delay: Option<Duration>,
     /// The program that answers queries from peers. Without one, none are answered.
     pub query_program: Option<String>,
@@ -44,9 +41,9 @@ impl Config {
     /// The setup for a flight recording.
     pub fn encode(&self) -> Vec<u8> {
         let Self {
-            programs,
+            daemon_dir,
             environment,
-            recordings,
+            recording_dir,
             cluster_user,
             host_name,
             pid,
@@ -60,7 +57,7 @@ impl Config {
         } = self;
         let PanicAction { reset, flush } = panic_action;
         setup::encode(|w| {
-            w.put(programs).put_environment(environment).put(recordings).put(cluster_user);
+            w.put(daemon_dir).put_environment(environment).put(recording_dir).put(cluster_user);
             w.put(host_name).put(pid).put(buffer).put(seed).put(fail_fast);
             w.put(reset).put(flush).put(sbd_sync).put(shutdown_delay).put(query_program);
         })
@@ -73,9 +70,9 @@ impl Config {
     pub fn decode(bytes: &[u8]) -> Result<Self, SetupError> {
         setup::decode(bytes, |r| {
             Ok(Self {
-                programs: r.get()?,
+                daemon_dir: r.get()?,
                 environment: r.get()?,
-                recordings: r.get()?,
+                recording_dir: r.get()?,
                 cluster_user: r.get()?,
                 host_name: r.get()?,
                 pid: r.get()?,

@@ -1,289 +1,255 @@
-//! The core: its state, and which part handles what.
+//! The supervisor's core. It routes inputs to the parts that own the state, and moves through the
+//! phases. `startup` coordinates the phases up to `Running`, `exits` decides what follows from the
+//! exit of a subdaemon, and this file coordinates the shutdown.
 
-pub(crate) mod exits;
+mod exits;
 mod startup;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::time::Duration;
 
-use messaging::cpg::{Cluster, Event, Routed};
-use messaging::ipc::{Clients, Codec, Users};
-use messaging::peer_query::Responder;
-use sansio::edge::{
-    Conn, Credentials, Daemon, Input, Level, Output, ProcessEvent, ProcessId, ProcessOrder,
-};
-use sansio::{Core, Mono, NoJob, Now, Outbox, TimerId, TimerTable, mutant};
+use sansio::edge::{Conn, Daemon, Frame, Input, Level, Output, ProcessEvent, ProcessId};
+use sansio::{Core, Mono, NoJob, Now};
 
+use crate::clients::{ClientEvent, IpcServer, Status};
 use crate::config::Config;
-use crate::exit;
-use crate::panic::Sbd;
-use crate::probe::{Answer, Probes, Question, Why};
-use crate::subdaemon::{DAEMONS, Ward};
+use crate::corosync::CorosyncLink;
+use crate::discovery::Discovery;
+use crate::launch::{self, LaunchContext};
+use crate::liveness::LivenessChecks;
+use crate::panic::panic_node;
+use crate::phase::Phase;
+use crate::probe::{Probe, ProbePurpose, ProbeResult, Probes};
+use crate::queries::Queries;
+use crate::runtime::{Exit, Runtime, Timer};
+use crate::sbd::Sbd;
+use crate::shutdown::Shutdown;
+use crate::subdaemon::{SUBDAEMONS, Subdaemon};
 
-/// Worst case of one handler: some lines and orders for each daemon.
-const OUTBOX: usize = 256;
+/// How long Corosync has to close its connections after it was asked to exit.
+const COROSYNC_EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Where the supervisor stands.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Phase {
-    /// Waits for the membership daemon.
-    Connecting,
-    /// Finds out who runs already.
-    Searching,
-    /// sbd has to ask for our state before anything is started.
-    Waiting,
-    /// Starts one after the other.
-    Starting,
-    Running,
-    /// Ends one after the other; it is this one's turn.
-    Stopping(usize),
-    /// All have ended; sbd, or a delay, is waited for.
-    Stopped,
-    /// The membership daemon has been asked to end as well.
-    Farewell,
-}
-
-impl Phase {
-    /// As clients are told (`pacemakerd_state`).
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Connecting | Self::Searching => "init",
-            Self::Waiting => "wait_for_ping",
-            Self::Starting => "starting_daemons",
-            Self::Running => "running",
-            Self::Stopping(_) => "shutting_down",
-            Self::Stopped | Self::Farewell => "shutdown_complete",
-        }
-    }
-
-    /// Whether everything goes down.
-    pub(crate) fn ends(self) -> bool {
-        matches!(self, Self::Stopping(_) | Self::Stopped | Self::Farewell)
-    }
-}
-
-/// Everything that waits, but for answers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Timer {
-    /// The next daemon is asked whether it answers.
-    Check,
-    /// Those that run and do not answer yet are asked again.
-    Search,
-    /// Is the membership daemon back?
-    Cluster,
-    /// Who was asked to end does not.
-    Escalate,
-    /// It is said again for whom we wait.
-    Remind,
-    /// The delay at the end, or the membership daemon's time to end.
-    Exit,
-    /// sbd has had its time to show that it synchronizes.
-    Sbd,
-}
-
-impl TimerId for Timer {
-    const ALL: &'static [Self] = &[
-        Self::Check,
-        Self::Search,
-        Self::Cluster,
-        Self::Escalate,
-        Self::Remind,
-        Self::Exit,
-        Self::Sbd,
-    ];
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::Check => "check",
-            Self::Search => "search",
-            Self::Cluster => "cluster",
-            Self::Escalate => "escalate",
-            Self::Remind => "remind",
-            Self::Exit => "exit",
-            Self::Sbd => "sbd",
-        }
-    }
-}
-
-/// The supervisor. See the crate's header.
+/// pacemakerd as a sans-I/O core.
 pub struct Supervisor {
-    pub(crate) config: Config,
-    pub(crate) clients: Clients,
-    pub(crate) cluster: Cluster,
-    pub(crate) phase: Phase,
-    pub(crate) wards: Vec<Ward>,
-    pub(crate) probes: Probes,
-    /// Whose program is looked for among the processes.
-    pub(crate) questions: BTreeMap<ProcessId, usize>,
-    pub(crate) sbd: Sbd,
-    /// sbd has asked for our state, so it synchronizes with us.
-    pub(crate) sbd_asked: bool,
-    /// The connection by which sbd has learnt that all have ended.
-    pub(crate) reported_to: Option<Conn>,
-    pub(crate) timers: TimerTable<Timer>,
-    /// The daemon whose turn it is to be asked.
-    pub(crate) next_check: usize,
-    /// When the last daemon answered, in seconds since 1970: sbd looks at it.
-    pub(crate) progress_s: i64,
-    /// This node must stay down.
-    pub(crate) fatal: bool,
-    /// An end was asked for before it was known who runs.
-    pub(crate) stop_wanted: bool,
-    /// From now on daemons that start replace others.
-    pub(crate) respawning: bool,
-    /// Exists once the daemons have started.
-    pub(crate) responder: Option<Responder>,
-    last_process: u64,
-    pub(crate) out: Outbox<Output<NoJob>>,
-}
-
-/// Names of users do not matter here: privilege is by number.
-struct NoNames;
-
-impl Users for NoNames {
-    fn name(&self, _: u32) -> Option<String> {
-        None
-    }
+    config: Config,
+    phase: Phase,
+    /// Whether the phase `Running` was reached. Every later start of a subdaemon is a respawn.
+    has_started: bool,
+    /// In the order of [`SUBDAEMONS`]. All parts refer to a subdaemon by its index.
+    subdaemons: Vec<Subdaemon>,
+    probes: Probes,
+    discovery: Discovery,
+    liveness: LivenessChecks,
+    corosync: CorosyncLink,
+    sbd: Sbd,
+    shutdown: Shutdown,
+    server: IpcServer,
+    queries: Queries,
+    rt: Runtime,
 }
 
 impl Supervisor {
-    /// A supervisor that begins to look for the membership daemon.
+    /// Creates a supervisor that begins to connect to Corosync.
     pub fn new(now: Now, config: Config) -> Self {
-        let codec = Codec { buffer: config.buffer.max(messaging::ipc::BUFFER_MIN) };
-        let mut cluster = Cluster::new(messaging::cpg::Config {
-            kind: None,
-            pid: config.pid,
-            host_name: config.host_name.clone(),
-            quorum: false,
-            watch: true,
-            admit_gid: Some(config.cluster_user.gid),
-            reaping: true,
-            first_conn: 1,
-        });
-        cluster.start();
         let mut supervisor = Self {
-            clients: Clients::new(codec, Some(config.cluster_user.uid), config.seed),
-            cluster,
             phase: Phase::Connecting,
-            wards: DAEMONS.iter().map(Ward::new).collect(),
-            probes: Probes::default(),
-            questions: BTreeMap::new(),
-            sbd: Sbd::default(),
-            sbd_asked: false,
-            reported_to: None,
-            timers: TimerTable::new(),
-            next_check: 0,
-            progress_s: now.wall.0.div_euclid(1_000_000_000),
-            fatal: false,
-            stop_wanted: false,
-            respawning: false,
-            responder: None,
-            last_process: 0,
-            out: Outbox::with_bound(OUTBOX),
+            has_started: false,
+            subdaemons: SUBDAEMONS.iter().map(Subdaemon::new).collect(),
+            probes: Probes::new(),
+            discovery: Discovery::default(),
+            liveness: LivenessChecks::new(now),
+            corosync: CorosyncLink::connect(&config),
+            sbd: Sbd::new(config.sbd_sync),
+            shutdown: Shutdown::new(config.shutdown_delay),
+            server: IpcServer::new(&config),
+            queries: Queries::default(),
+            rt: Runtime::new(),
             config,
         };
-        supervisor.drain_cluster(now);
+        supervisor.drain_corosync(now);
         supervisor
     }
 
-    pub(crate) fn log(&mut self, level: Level, text: impl Into<String>) {
-        self.out.push(Output::Log { part: "main", level, text: text.into() });
+    pub(crate) fn config(&self) -> &Config {
+        &self.config
     }
 
-    pub(crate) fn order(&mut self, order: ProcessOrder) {
-        self.out.push(Output::Process(order));
+    fn enter(&mut self, phase: Phase) {
+        debug_assert!(phase > self.phase, "{phase:?} cannot follow {:?}", self.phase);
+        self.phase = phase;
     }
 
-    pub(crate) fn new_process(&mut self) -> ProcessId {
-        self.last_process += 1;
-        ProcessId(self.last_process)
-    }
-
-    pub(crate) fn ask(&mut self, now: Now, ward: usize, why: Why) {
-        let service = if why == Why::Cluster { "cpg" } else { self.wards[ward].role.service };
-        self.probes.ask(now, Question { ward, why }, service, &mut self.out);
-    }
-
-    fn answered(&mut self, now: Now, question: Question, answer: &Answer) {
-        let Question { ward, why } = question;
-        match why {
-            Why::Search => self.found_at_start(now, ward, answer),
-            Why::Check => self.checked(now, ward, answer),
-            Why::Respawn => self.place_looked_at(now, ward, answer),
-            Why::Cluster => self.cluster_looked_at(now, ward, answer),
-        }
-    }
-
-    fn connected(&mut self, now: Now, conn: Conn, peer: Credentials) {
-        if let Some(question) = self.probes.connected(conn, &mut self.out) {
-            self.answered(now, question, &Answer::By(peer));
-        }
-    }
-
-    fn closed(&mut self, now: Now, conn: Conn, why: String) {
-        match self.probes.closed(conn) {
-            Some(question) => self.answered(now, question, &Answer::None(why)),
-            None => self.client_closed(now, conn),
-        }
-    }
-
-    fn drain_cluster(&mut self, now: Now) {
-        while let Some(output) = self.cluster.poll_output() {
-            match output.route() {
-                Routed::Output(output) => self.out.push(output),
-                Routed::Event(Event::NodeList { .. }) if self.phase == Phase::Connecting => {
-                    self.search(now);
-                }
-                Routed::Event(Event::Refused { why }) => {
-                    let text = format!(
-                        "Could not connect to Corosync: {why}. Start Corosync before Pacemaker"
-                    );
-                    self.log(Level::Critical, text);
-                    self.out.push(Output::Exit { code: exit::UNAVAILABLE });
-                }
-                Routed::Event(_) => {}
+    fn drain_corosync(&mut self, now: Now) {
+        while self.corosync.flush_until_nodelist(&mut self.rt) {
+            if self.phase == Phase::Connecting {
+                self.begin_discovery(now);
             }
         }
     }
 
-    fn process(&mut self, now: Now, event: ProcessEvent) {
+    fn on_probe_result(&mut self, now: Now, probe: Probe, result: &ProbeResult) {
+        let index = probe.subdaemon;
+        match probe.purpose {
+            ProbePurpose::Discovery => self.on_discovery_probe(now, index, result),
+            ProbePurpose::Liveness => {
+                let (subdaemon, user) = (&mut self.subdaemons[index], &self.config.cluster_user);
+                self.liveness.on_result(&mut self.rt, now, index, subdaemon, user, result);
+            }
+            ProbePurpose::Replacement => self.on_replacement_probe(now, index, result),
+            ProbePurpose::Corosync => self.on_corosync_probe(now, index, result),
+        }
+    }
+
+    fn on_closed(&mut self, now: Now, conn: Conn, reason: String) {
+        if let Some(probe) = self.probes.remove(conn) {
+            return self.on_probe_result(now, probe, &ProbeResult::Failed(reason));
+        }
+        self.server.on_closed(conn);
+        if self.phase == Phase::Stopped && self.sbd.on_closed(conn) {
+            self.finish_shutdown(now);
+        }
+    }
+
+    fn on_client_frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
+        let status = Status { phase: self.phase, last_progress_s: self.liveness.last_progress_s() };
+        match self.server.on_frame(&mut self.rt, conn, frame, status) {
+            Some(ClientEvent::PingFromSbd) => {
+                self.sbd.on_ping();
+                if self.phase == Phase::WaitingForSbd {
+                    self.rt.log(Level::Notice, "Received startup-trigger from SBD.");
+                    self.begin_starting(now);
+                } else if self.phase == Phase::Stopped {
+                    self.sbd.on_shutdown_reported(&mut self.rt, conn);
+                }
+            }
+            Some(ClientEvent::Quit) => self.request_shutdown(now),
+            None => {}
+        }
+    }
+
+    fn on_process_event(&mut self, now: Now, event: ProcessEvent) {
+        let sbd = self.sbd.process();
         match event {
-            ProcessEvent::Running { process, pid } => self.runs(now, process, pid),
-            ProcessEvent::NotStarted { process, errno } => self.not_started(now, process, errno),
-            ProcessEvent::Exited { process, code } => self.exited(now, process, code),
-            ProcessEvent::Signalled { process, signal, dumped } => {
-                self.signalled(now, process, signal, dumped);
+            ProcessEvent::Running { process, pid } if sbd == Some(process) => {
+                self.sbd.on_running(&mut self.rt, pid);
             }
-            ProcessEvent::Gone { process } => self.gone(now, process),
-            ProcessEvent::Found { process, pids } => self.found(now, process, &pids),
+            ProcessEvent::Gone { process } if sbd == Some(process) => self.on_sbd_exit(now),
+            ProcessEvent::Running { process, pid } => self.on_running(now, process, pid),
+            ProcessEvent::NotStarted { process, errno } => self.on_not_started(now, process, errno),
+            ProcessEvent::Exited { process, code } => self.on_exited(now, process, code),
+            ProcessEvent::Signalled { process, signal, dumped } => {
+                self.on_signalled(now, process, signal, dumped);
+            }
+            ProcessEvent::Gone { process } => self.on_gone(now, process),
+            ProcessEvent::Found { process, pids } => self.on_found(now, process, &pids),
             ProcessEvent::Panic => self.panic("SIGQUIT"),
         }
     }
 
-    /// The daemon that is this process, or becomes it.
-    pub(crate) fn ward_of(&self, process: ProcessId) -> Option<usize> {
-        self.wards.iter().position(|ward| ward.process() == Some(process))
+    /// A started or adopted subdaemon is running, which a startup or shutdown may be waiting for.
+    fn on_running(&mut self, now: Now, process: ProcessId, pid: u32) {
+        let Some(index) = self.index_of(process) else { return };
+        self.subdaemons[index].on_running(&mut self.rt, process, pid);
+        if self.phase == Phase::Starting {
+            self.start_next(now);
+        } else {
+            self.continue_shutdown(now);
+        }
     }
 
-    /// [PCMKD-1] A process counts as one of ours only as the user that it must be:
-    /// any user of the machine may take a service's name while it is free.
-    pub(crate) fn is_authentic(&self, ward: usize, peer: Credentials) -> bool {
-        let user = &self.config.cluster_user;
-        let ours = self.wards[ward].role.as_cluster_user && peer.uid == user.uid;
-        let group = mutant::active("PCMKD-1/weaken") && peer.gid == user.gid;
-        peer.uid == 0 || ours || group || mutant::active("PCMKD-1/remove")
+    /// [PCMKD-9] Stops waiting for an sbd that has exited.
+    fn on_sbd_exit(&mut self, now: Now) {
+        self.sbd.on_exit(&mut self.rt);
+        if self.phase == Phase::WaitingForSbd {
+            self.begin_starting(now);
+        } else if self.phase == Phase::Stopped {
+            self.finish_shutdown(now);
+        }
     }
 
-    fn due(&mut self, now: Now, timer: Timer) {
+    fn on_timer(&mut self, now: Now, timer: Timer) {
+        let (rt, subdaemons) = (&mut self.rt, &self.subdaemons);
         match timer {
-            Timer::Check => self.check_next(now),
-            Timer::Search => self.search_again(now),
-            Timer::Cluster => self.look_for_cluster(now),
-            Timer::Escalate => self.escalate(),
-            Timer::Remind => self.remind(now),
-            Timer::Exit => self.exit(),
-            Timer::Sbd => self.start_without_sbd(now),
+            Timer::LivenessCheck => self.liveness.check_next(rt, now, subdaemons, &mut self.probes),
+            Timer::DiscoveryRetry => self.discovery.retry(rt, now, subdaemons, &mut self.probes),
+            Timer::CorosyncRetry => self.probe_corosync_again(now),
+            Timer::StopEscalation => self.shutdown.escalate(rt, subdaemons),
+            Timer::StopReminder => self.shutdown.remind(rt, now, subdaemons),
+            Timer::Exit => self.shutdown.exit(rt),
+            Timer::SbdTrigger => self.on_sbd_trigger_timeout(now),
+        }
+    }
+
+    /// The index of the subdaemon that this process belongs to.
+    fn index_of(&self, process: ProcessId) -> Option<usize> {
+        self.subdaemons.iter().position(|subdaemon| subdaemon.process() == Some(process))
+    }
+
+    fn launch(&mut self, index: usize) {
+        let context = LaunchContext {
+            corosync_debug: self.corosync.is_debug_enabled(),
+            has_sbd: self.sbd.is_present(),
+            is_respawn: self.has_started,
+        };
+        let launch = launch::prepare(&self.config, &SUBDAEMONS[index], context);
+        self.subdaemons[index].start(&mut self.rt, launch);
+    }
+
+    fn panic(&mut self, cause: &str) {
+        self.shutdown.mark_fatal();
+        panic_node(&mut self.rt, &self.sbd, self.config.panic_action, cause);
+    }
+
+    /// Begins a shutdown as soon as that is possible. A repeated request has no effect.
+    fn request_shutdown(&mut self, now: Now) {
+        match self.phase {
+            Phase::Connecting => {
+                self.rt.log(Level::Notice, "Exiting before any daemon was started");
+                self.rt.exit(Exit::Ok);
+            }
+            Phase::Discovering => self.shutdown.defer(),
+            Phase::WaitingForSbd | Phase::Starting | Phase::Running => self.begin_shutdown(now),
+            Phase::Stopping | Phase::Stopped | Phase::StoppingCorosync => {}
+        }
+    }
+
+    fn begin_shutdown(&mut self, now: Now) {
+        self.rt.log(Level::Notice, "Shutting down Pacemaker");
+        self.enter(Phase::Stopping);
+        self.continue_shutdown(now);
+    }
+
+    /// In the phase `Stopping`, stops the next subdaemon or moves on if none is left.
+    fn continue_shutdown(&mut self, now: Now) {
+        if self.phase != Phase::Stopping
+            || !self.shutdown.stop_next(&mut self.rt, now, &mut self.subdaemons)
+        {
+            return;
+        }
+        self.enter(Phase::Stopped);
+        self.rt.disarm_all();
+        self.rt.log(Level::Notice, "Shutdown complete");
+        if !self.shutdown.is_fatal() && self.sbd.must_see_shutdown() {
+            self.rt.log(Level::Notice, "Waiting for SBD to pick up shutdown-complete-state.");
+        } else {
+            self.finish_shutdown(now);
+        }
+    }
+
+    /// The last step, once sbd has seen the shutdown or need not see it.
+    fn finish_shutdown(&mut self, now: Now) {
+        debug_assert_eq!(self.phase, Phase::Stopped);
+        if self.shutdown.begin_delay(&mut self.rt, now) {
+            return;
+        }
+        if self.shutdown.is_fatal() {
+            self.rt.log(Level::Notice, "Shutting down and staying down after fatal error");
+            self.enter(Phase::StoppingCorosync);
+            self.corosync.request_shutdown();
+            self.rt.arm(Timer::Exit, now, COROSYNC_EXIT_TIMEOUT);
+        } else {
+            self.shutdown.exit(&mut self.rt);
         }
     }
 }
@@ -293,52 +259,57 @@ impl Core for Supervisor {
     type Output = Output<NoJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
-        if let Some(responder) = self.responder.as_mut().filter(|it| it.owns(&input)) {
-            return responder.handle(now, input);
+        let Some(input) = self.queries.take(now, input) else { return };
+        if self.phase == Phase::StoppingCorosync && self.corosync.is_disconnect(&input) {
+            return self.shutdown.exit(&mut self.rt);
         }
-        if self.phase == Phase::Farewell
-            && matches!(&input, Input::Closed { conn, .. } if self.cluster.owns(*conn))
-        {
-            return self.exit();
-        }
-        match self.cluster.take(now, input) {
+        match self.corosync.take(now, input) {
             Some(Input::Accepted { conn, service, peer }) => {
-                self.clients.accepted(conn, &service, peer, &NoNames);
+                self.server.accept(conn, &service, peer);
             }
-            Some(Input::Connected { conn, peer }) => self.connected(now, conn, peer),
-            Some(Input::Closed { conn, why }) => self.closed(now, conn, why),
-            Some(Input::Frame { conn, frame }) => self.frame(now, conn, &frame),
-            Some(Input::Process(event)) => self.process(now, event),
+            Some(Input::Connected { conn, peer }) => {
+                if let Some(probe) = self.probes.on_connected(&mut self.rt, conn) {
+                    self.on_probe_result(now, probe, &ProbeResult::Served(peer));
+                }
+            }
+            Some(Input::Closed { conn, why }) => self.on_closed(now, conn, why),
+            Some(Input::Frame { conn, frame }) => self.on_client_frame(now, conn, &frame),
+            Some(Input::Process(event)) => self.on_process_event(now, event),
             Some(Input::Stop) => {
-                self.log(Level::Notice, "Caught 'Terminated' signal");
-                self.shut_down(now);
+                self.rt.log(Level::Notice, "Caught 'Terminated' signal");
+                self.request_shutdown(now);
             }
-            Some(Input::Reload) => self.out.push(Output::ReopenLogs),
+            Some(Input::Reload) => self.rt.push(Output::ReopenLogs),
             _ => {}
         }
-        self.drain_cluster(now);
+        self.drain_corosync(now);
     }
 
     fn handle_timeout(&mut self, now: Now) {
-        if let Some(question) = self.probes.overdue(now, &mut self.out) {
-            self.answered(now, question, &Answer::None("the connection timed out".into()));
-        } else if let Some(timer) = self.timers.pop_due(now.mono) {
-            self.due(now, timer);
+        if let Some(probe) = self.probes.pop_expired(&mut self.rt, now) {
+            let result = ProbeResult::Failed("the connection timed out".into());
+            self.on_probe_result(now, probe, &result);
+        } else if let Some(timer) = self.rt.pop_due(now) {
+            self.on_timer(now, timer);
         } else {
-            self.cluster.handle_timeout(now);
-            self.responder.iter_mut().for_each(|responder| responder.handle_timeout(now));
+            self.corosync.handle_timeout(now);
+            self.queries.handle_timeout(now);
         }
-        self.drain_cluster(now);
+        self.drain_corosync(now);
     }
 
     fn poll_output(&mut self) -> Option<Self::Output> {
-        self.out.pop().or_else(|| self.responder.as_mut()?.poll_output())
+        self.rt.poll_output().or_else(|| self.queries.poll_output())
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        let responder = self.responder.as_ref().and_then(Responder::poll_timeout);
-        let others = [self.probes.next_end(), self.cluster.poll_timeout(), responder];
-        self.timers.next().into_iter().chain(others.into_iter().flatten()).min()
+        let deadlines = [
+            self.rt.next_deadline(),
+            self.probes.next_deadline(),
+            self.corosync.poll_timeout(),
+            self.queries.poll_timeout(),
+        ];
+        deadlines.into_iter().flatten().min()
     }
 }
 

@@ -1,33 +1,50 @@
-//! The parent of Pacemaker's daemons: it starts them, looks after them, and ends
-//! them in order; it decides when the node has to leave the cluster, and when the
-//! machine has to end.
+//! The core of pacemakerd. It starts Pacemaker's six subdaemons, checks that they respond, respawns
+//! them, and stops them in order. It also decides when the node must stay out of the cluster, and
+//! when it must panic.
 //!
 //! ```text
-//!   Connecting ─▶ Searching ─▶ (Waiting for sbd) ─▶ Starting ─▶ Running
-//!        │ corosync's map     │ who runs already         │         │ SIGTERM, a request,
-//!        ▼ none: exit 69      ▼ is adopted               ▼         ▼ a daemon's exit 100
-//!                                            Stopping ─▶ Stopped ─▶ exit 0 or 100
+//!   Connecting ─▶ Discovering ─▶ (WaitingForSbd) ─▶ Starting ─▶ Running
+//!     │ no Corosync:  adopts running                    │          │ SIGTERM, a quit request,
+//!     ▼ exit 69       subdaemons                        ▼          ▼ or a subdaemon's exit 100
+//!                                    Stopping ─▶ Stopped ─▶ (StoppingCorosync) ─▶ exit 0 or 100
 //! ```
 //!
-//! One step a file: `search` finds who runs, `start` starts the others, `check`
-//! asks each in turn whether it answers, `ends` decides what comes of an end,
-//! `stop` ends them one after the other, `panic` ends the machine, `requests`
-//! answers clients. `docs/spec/pacemakerd.md` has the rules.
+//! No subdaemon depends on this process. If it is killed, they keep running, and its next
+//! incarnation adopts them.
 //!
-//! Nothing here keeps a daemon alive by being alive itself: killed, this process
-//! leaves the others at work, and its next life adopts them.
+//! [`Supervisor`] in `daemon` routes the inputs, tracks the phase and coordinates these parts, each
+//! of which owns its state:
 //!
-//! Sources: `daemons/pacemakerd` and `lib/common/watchdog.c` of Pacemaker 2.1.5 and
-//! 2.1.9, `pacemakerd(8)`, and Debian's daemon as observed.
+//! | Module | State |
+//! |---|---|
+//! | `subdaemon` | Each subdaemon's process, and whether it is respawned |
+//! | `probe` | The connection attempts that find out which process serves an IPC endpoint |
+//! | `discovery` | The search for subdaemons that are already running |
+//! | `liveness` | The failed liveness checks, and the time of the last progress |
+//! | `corosync` | The connection to Corosync |
+//! | `sbd` | sbd's process, and the synchronization with it |
+//! | `shutdown` | The progress and the cause of a shutdown |
+//! | `clients` | IPC clients |
+//! | `queries` | The responder for queries from other nodes |
+//!
+//! The requirements are in `docs/spec/pacemakerd.md`. Sources: `daemons/pacemakerd` and
+//! `lib/common/watchdog.c` of Pacemaker 2.1.5 and 2.1.9, `pacemakerd(8)`, and observation of
+//! Debian's daemon.
 
 mod clients;
 mod config;
+mod corosync;
 mod daemon;
+mod discovery;
 mod launch;
 mod liveness;
 mod panic;
+mod phase;
 mod probe;
+mod queries;
 mod record;
+mod runtime;
+mod sbd;
 mod shutdown;
 mod subdaemon;
 
@@ -35,21 +52,11 @@ pub use config::Config;
 pub use daemon::Supervisor;
 pub use panic::PanicAction;
 pub use probe::is_refused_for_memory;
-pub use subdaemon::{DAEMONS, Role};
+pub use subdaemon::{SUBDAEMONS, SubdaemonSpec};
 
-/// The service's name.
+/// The name of pacemakerd's IPC service.
 pub const SERVICE: &str = "pacemakerd";
 
-/// `crm_exit_t` of what ends the supervisor.
-pub mod exit {
-    /// The membership daemon's map cannot be read.
-    pub const UNAVAILABLE: u8 = 69;
-    /// A stranger serves the name of one of the daemons.
-    pub const CANNOT_CREATE: u8 = 73;
-    /// A daemon has said that this node must stay down.
-    pub const FATAL: u8 = 100;
-}
-
-/// The mutations of the specification.
+/// The mutants of this crate's safety requirements.
 pub const MUTANTS: &[&str] =
     &["PCMKD-1/remove", "PCMKD-1/weaken", "PCMKD-2/remove", "PCMKD-2/weaken"];

@@ -1,118 +1,154 @@
-//! Whether the daemons answer: each second one of them is asked.
+//! Probes one subdaemon every second, and kills those that have stopped responding [PCMKD-6].
 
 use std::time::Duration;
 
 use sansio::Now;
-use sansio::edge::{Credentials, Level, ProcessOrder};
+use sansio::edge::{Account, Level};
 
-use crate::daemon::exits::MOST_ENDS;
-use crate::daemon::{Supervisor, Timer};
-use crate::probe::{Answer, Question, Why, is_refused_for_memory};
-use crate::subdaemon::State;
+use crate::probe::{ProbePurpose, ProbeResult, Probes, is_refused_for_memory};
+use crate::runtime::{Runtime, SIGKILL, Timer};
+use crate::subdaemon::{ProcessState, SUBDAEMONS, Subdaemon};
 
-const INTERVAL: Duration = Duration::from_secs(1);
-/// One that has not answered so often in a row is killed.
-const MOST_MISSES: u32 = 5;
-/// SIGKILL: what hangs may be stopped, which no other signal ends.
-const KILL: i32 = 9;
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// A subdaemon is killed after this many consecutive failed checks. The signal is SIGKILL, because
+/// no other one terminates a stopped process.
+const MAX_FAILURES: u32 = 5;
 
-impl Supervisor {
-    pub(crate) fn begin_checks(&mut self, now: Now) {
-        self.timers.arm(Timer::Check, now.mono + INTERVAL);
+#[derive(Clone, Copy, Debug, Default)]
+struct CheckHistory {
+    /// The number of consecutive failed checks.
+    failures: u32,
+    /// It has refused a check for lack of memory, and has accepted none since.
+    lacks_memory: bool,
+}
+
+#[derive(Debug)]
+pub(crate) struct LivenessChecks {
+    /// In the order of [`SUBDAEMONS`].
+    histories: [CheckHistory; SUBDAEMONS.len()],
+    /// The index of the subdaemon that is checked next.
+    next: usize,
+    last_progress_s: i64,
+}
+
+impl LivenessChecks {
+    pub(crate) fn new(now: Now) -> Self {
+        Self { histories: Default::default(), next: 0, last_progress_s: epoch_seconds(now) }
     }
 
-    pub(crate) fn check_next(&mut self, now: Now) {
-        self.timers.arm(Timer::Check, now.mono + INTERVAL);
-        let ward = self.next_check;
-        self.next_check = (ward + 1) % self.wards.len();
-        let Some(asked) = self.wards.get(ward) else { return };
-        match asked.state {
-            State::Up { .. } if !self.probes.asks(Question { ward, why: Why::Check }) => {
-                self.ask(now, ward, Why::Check);
+    /// When a check last had an acceptable result, in seconds since the epoch. sbd reads this from
+    /// ping replies, and resets the node if it stops advancing.
+    pub(crate) fn last_progress_s(&self) -> i64 {
+        self.last_progress_s
+    }
+
+    pub(crate) fn schedule(rt: &mut Runtime, now: Now) {
+        rt.arm(Timer::LivenessCheck, now, CHECK_INTERVAL);
+    }
+
+    pub(crate) fn check_next(
+        &mut self,
+        rt: &mut Runtime,
+        now: Now,
+        subdaemons: &[Subdaemon],
+        probes: &mut Probes,
+    ) {
+        Self::schedule(rt, now);
+        let index = self.next;
+        self.next = (index + 1) % subdaemons.len();
+        if let ProcessState::Running { .. } = subdaemons[index].state() {
+            if !probes.is_pending(index, ProbePurpose::Liveness) {
+                probes.start(rt, now, index, ProbePurpose::Liveness);
             }
-            // On the way down that is how it should be.
-            State::Down if !asked.respawns && asked.ends <= MOST_ENDS => self.progresses(now),
-            _ => {}
+        } else if subdaemons[index].is_stopped_on_purpose() {
+            self.record_progress(now);
         }
     }
 
-    /// sbd resets a node on which this does not go on.
-    fn progresses(&mut self, now: Now) {
-        self.progress_s = now.wall.0.div_euclid(1_000_000_000);
+    /// Clears the failures of a subdaemon whose process has exited or was replaced.
+    pub(crate) fn reset(&mut self, index: usize) {
+        self.histories[index].failures = 0;
     }
 
-    pub(crate) fn checked(&mut self, now: Now, ward: usize, answer: &Answer) {
-        let State::Up { pid, .. } = self.wards[ward].state else { return };
-        match answer {
-            Answer::By(peer) if peer.pid == pid => {
-                self.wards[ward].misses = 0;
-                self.wards[ward].lacks_memory = false;
-                self.progresses(now);
+    pub(crate) fn on_result(
+        &mut self,
+        rt: &mut Runtime,
+        now: Now,
+        index: usize,
+        subdaemon: &mut Subdaemon,
+        cluster_user: &Account,
+        result: &ProbeResult,
+    ) {
+        let ProcessState::Running { pid, .. } = subdaemon.state() else { return };
+        let (name, service) = (subdaemon.name(), subdaemon.spec().service);
+        match result {
+            ProbeResult::Served(peer) if peer.pid == pid => {
+                self.histories[index] = CheckHistory::default();
+                self.record_progress(now);
             }
-            Answer::By(peer) if self.is_authentic(ward, *peer) => self.replaced(ward, pid, *peer),
-            Answer::By(peer) => {
-                let role = self.wards[ward].role;
+            // Two instances are running. Keep the one that clients can reach.
+            ProbeResult::Served(peer) if subdaemon.is_authentic(*peer, cluster_user) => {
                 let text = format!(
-                    "Unauthorized process {} (uid: {}, gid: {}) holds IPC endpoint {} of {}; stop \
-                     that process",
-                    peer.pid, peer.uid, peer.gid, role.service, role.name
+                    "Killing {name}[{pid}] because process {} now serves its IPC endpoint",
+                    peer.pid
                 );
-                self.log(Level::Error, text);
-                self.missed(now, ward, pid);
+                rt.log(Level::Warning, text);
+                subdaemon.signal(rt, SIGKILL);
+                subdaemon.adopt(rt, peer.pid);
+                self.reset(index);
             }
-            Answer::None(why) if is_refused_for_memory(why) => self.refused(now, ward, why),
-            Answer::None(_) => self.missed(now, ward, pid),
-        }
-    }
-
-    /// A daemon that refuses a connection is alive, and still serves the connections that it has.
-    /// A replacement could not connect to anything, so killing it would take the node down.
-    fn refused(&mut self, now: Now, ward: usize, why: &str) {
-        self.wards[ward].misses = 0;
-        self.progresses(now);
-        if !std::mem::replace(&mut self.wards[ward].lacks_memory, true) {
-            let name = self.wards[ward].role.name;
-            let text = format!(
-                "{name} is running but cannot accept new IPC connections ({why}). \
-                 Check the space in /dev/shm"
-            );
-            self.log(Level::Warning, text);
-        }
-    }
-
-    /// Two of one kind: who has the name is the one that clients talk to.
-    fn replaced(&mut self, ward: usize, pid: u32, by: Credentials) {
-        let name = self.wards[ward].role.name;
-        let text =
-            format!("Killing {name}[{pid}] because process {} now serves its IPC endpoint", by.pid);
-        self.log(Level::Warning, text);
-        self.kill(ward);
-        self.adopt(ward, by.pid);
-    }
-
-    fn missed(&mut self, now: Now, ward: usize, pid: u32) {
-        self.wards[ward].misses += 1;
-        let respawns = self.wards[ward].respawns;
-        let (name, misses) = (self.wards[ward].role.name, self.wards[ward].misses);
-        let s = if misses == 1 { "" } else { "s" };
-        let text = format!("{name}[{pid}] is unresponsive to IPC after {misses} attempt{s}");
-        if misses >= MOST_MISSES {
-            self.log(Level::Critical, format!("{text} and will now be killed"));
-            self.kill(ward);
-            if respawns {
-                self.wards[ward].misses = 0;
+            ProbeResult::Served(peer) => {
+                let text = format!(
+                    "Unauthorized process {} (uid: {}, gid: {}) holds IPC endpoint {service} of \
+                     {name}; stop that process",
+                    peer.pid, peer.uid, peer.gid
+                );
+                rt.log(Level::Error, text);
+                self.on_failure(rt, now, index, subdaemon);
             }
-            return;
-        }
-        self.log(Level::Notice, text);
-        if respawns {
-            self.progresses(now);
+            // A subdaemon that refuses a connection is alive, and still serves those that it has. A
+            // replacement could not connect to anything, so killing it would take the node down.
+            ProbeResult::Failed(reason) if is_refused_for_memory(reason) => {
+                self.reset(index);
+                self.record_progress(now);
+                if !std::mem::replace(&mut self.histories[index].lacks_memory, true) {
+                    let text = format!(
+                        "{name} is running but cannot accept new IPC connections ({reason}). \
+                         Check the space in /dev/shm"
+                    );
+                    rt.log(Level::Warning, text);
+                }
+            }
+            ProbeResult::Failed(_) => self.on_failure(rt, now, index, subdaemon),
         }
     }
 
-    fn kill(&mut self, ward: usize) {
-        if let State::Up { process, .. } = self.wards[ward].state {
-            self.order(ProcessOrder::Signal { process, signal: KILL });
+    fn on_failure(&mut self, rt: &mut Runtime, now: Now, index: usize, subdaemon: &Subdaemon) {
+        self.histories[index].failures += 1;
+        let failures = self.histories[index].failures;
+        let (name, pid) = (subdaemon.name(), subdaemon.pid());
+        let plural = if failures == 1 { "" } else { "s" };
+        let text = format!("{name}[{pid}] is unresponsive to IPC after {failures} attempt{plural}");
+        if failures >= MAX_FAILURES {
+            rt.log(Level::Critical, format!("{text} and will now be killed"));
+            subdaemon.signal(rt, SIGKILL);
+            if subdaemon.respawns() {
+                self.reset(index);
+            }
+        } else {
+            rt.log(Level::Notice, text);
+            // While a respawn can still repair the subdaemon, sbd need not reset the node.
+            if subdaemon.respawns() {
+                self.record_progress(now);
+            }
         }
     }
+
+    fn record_progress(&mut self, now: Now) {
+        self.last_progress_s = epoch_seconds(now);
+    }
+}
+
+fn epoch_seconds(now: Now) -> i64 {
+    now.wall.0.div_euclid(1_000_000_000)
 }

@@ -1,120 +1,108 @@
-//! Questions by connecting: who serves a name, if anybody answers there.
+//! Probes of IPC endpoints: connection attempts that show which process serves an endpoint, if any.
 //!
-//! Nothing is said on such a connection. It ends as soon as it is known who is at
-//! the other end, or when the time for an answer is over.
+//! Nothing is sent on such a connection. It is closed as soon as the peer's credentials are known,
+//! or when the probe times out.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use sansio::edge::{Conn, Credentials, Output};
-use sansio::{Mono, NoJob, Now, Outbox};
+use sansio::{Mono, Now};
 
-/// How long the other end has.
-const PATIENCE: Duration = Duration::from_secs(2);
-/// The first connection of ours, above those of the cluster's conversation.
-const FIRST: u64 = 1 << 31;
+use crate::runtime::Runtime;
+use crate::subdaemon::SUBDAEMONS;
 
-/// What the answer is for.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Lies above the connection numbers of the Corosync link and of the query responder.
+const FIRST_CONN: u64 = 1 << 31;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Why {
-    /// Does it run already?
-    Search,
-    /// Does it still answer?
-    Check,
-    /// Has somebody else taken the place of the one that ended?
-    Respawn,
-    /// Is the membership daemon there?
-    Cluster,
+pub(crate) enum ProbePurpose {
+    /// At startup: is the subdaemon already running?
+    Discovery,
+    /// Does the subdaemon still respond?
+    Liveness,
+    /// Before a respawn: has another instance taken the place of the one that exited?
+    Replacement,
+    /// Before a respawn: does Corosync accept connections?
+    Corosync,
 }
 
-/// A question: about which daemon, and why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Question {
-    pub(crate) ward: usize,
-    pub(crate) why: Why,
+pub(crate) struct Probe {
+    /// The index in [`SUBDAEMONS`] of the subdaemon that the probe is made for.
+    pub(crate) subdaemon: usize,
+    pub(crate) purpose: ProbePurpose,
 }
 
-/// What came of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
-    /// This process serves the name.
-    By(Credentials),
-    /// Nobody does, or nobody answers.
-    None(String),
+pub(crate) enum ProbeResult {
+    /// This process serves the endpoint.
+    Served(Credentials),
+    /// The connection failed or timed out, for this reason.
+    Failed(String),
 }
 
 /// Whether a connection failed for lack of memory. Every connection needs files in `/dev/shm`.
-/// `why` is the driver's text for the failure, which ends with the errno. A shortage on our side
+/// `reason` is the driver's text for the failure, which ends with the errno. A shortage on our side
 /// counts too, because it is no evidence of a hang and killing the daemon would not cure it.
-pub fn is_refused_for_memory(why: &str) -> bool {
+pub fn is_refused_for_memory(reason: &str) -> bool {
     const ENOMEM: &str = "(os error 12)";
     const ENOSPC: &str = "(os error 28)";
-    why.ends_with(ENOSPC) || why.ends_with(ENOMEM)
+    reason.ends_with(ENOSPC) || reason.ends_with(ENOMEM)
 }
 
-/// The questions that are open.
 #[derive(Clone, Debug)]
 pub(crate) struct Probes {
-    open: BTreeMap<Conn, (Mono, Question)>,
-    next: u64,
-}
-
-impl Default for Probes {
-    fn default() -> Self {
-        Self { open: BTreeMap::new(), next: FIRST }
-    }
+    /// Each pending probe, with its deadline.
+    pending: BTreeMap<Conn, (Mono, Probe)>,
+    next_conn: u64,
 }
 
 impl Probes {
-    /// Asks who serves `service`.
-    pub(crate) fn ask(
+    pub(crate) fn new() -> Self {
+        Self { pending: BTreeMap::new(), next_conn: FIRST_CONN }
+    }
+
+    pub(crate) fn start(
         &mut self,
+        rt: &mut Runtime,
         now: Now,
-        question: Question,
-        service: &str,
-        out: &mut Outbox<Output<NoJob>>,
+        subdaemon: usize,
+        purpose: ProbePurpose,
     ) {
-        let conn = Conn(self.next);
-        self.next += 1;
-        self.open.insert(conn, (now.mono + PATIENCE, question));
-        out.push(Output::Connect { conn, service: service.to_owned() });
+        let service =
+            if purpose == ProbePurpose::Corosync { "cpg" } else { SUBDAEMONS[subdaemon].service };
+        let conn = Conn(self.next_conn);
+        self.next_conn += 1;
+        self.pending.insert(conn, (now.mono + PROBE_TIMEOUT, Probe { subdaemon, purpose }));
+        rt.push(Output::Connect { conn, service: service.to_owned() });
     }
 
-    /// Whether a question about this daemon is open for this reason.
-    pub(crate) fn asks(&self, question: Question) -> bool {
-        self.open.values().any(|(_, open)| *open == question)
+    pub(crate) fn is_pending(&self, subdaemon: usize, purpose: ProbePurpose) -> bool {
+        self.pending.values().any(|(_, probe)| *probe == Probe { subdaemon, purpose })
     }
 
-    /// The connection is there: it has served its purpose.
-    pub(crate) fn connected(
-        &mut self,
-        conn: Conn,
-        out: &mut Outbox<Output<NoJob>>,
-    ) -> Option<Question> {
-        let (_, question) = self.open.remove(&conn)?;
-        out.push(Output::Close { conn, why: "the liveness check succeeded".into() });
-        Some(question)
+    /// Closes a connection that was established, and returns its probe.
+    pub(crate) fn on_connected(&mut self, rt: &mut Runtime, conn: Conn) -> Option<Probe> {
+        let probe = self.remove(conn)?;
+        rt.push(Output::Close { conn, why: "the liveness check succeeded".into() });
+        Some(probe)
     }
 
-    /// There is none.
-    pub(crate) fn closed(&mut self, conn: Conn) -> Option<Question> {
-        self.open.remove(&conn).map(|(_, question)| question)
+    /// Removes and returns the probe that uses this connection, if there is one.
+    pub(crate) fn remove(&mut self, conn: Conn) -> Option<Probe> {
+        self.pending.remove(&conn).map(|(_, probe)| probe)
     }
 
-    /// When the next answer is overdue.
-    pub(crate) fn next_end(&self) -> Option<Mono> {
-        self.open.values().map(|(end, _)| *end).min()
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.pending.values().map(|(deadline, _)| *deadline).min()
     }
 
-    /// A question whose time is over.
-    pub(crate) fn overdue(
-        &mut self,
-        now: Now,
-        out: &mut Outbox<Output<NoJob>>,
-    ) -> Option<Question> {
-        let late = self.open.iter().find(|(_, (end, _))| *end <= now.mono);
-        let conn = *late?.0;
-        out.push(Output::Close { conn, why: "the liveness check timed out".into() });
-        self.closed(conn)
+    /// Cancels and returns one probe that has timed out.
+    pub(crate) fn pop_expired(&mut self, rt: &mut Runtime, now: Now) -> Option<Probe> {
+        let (&conn, _) = self.pending.iter().find(|(_, (deadline, _))| *deadline <= now.mono)?;
+        rt.push(Output::Close { conn, why: "the liveness check timed out".into() });
+        self.remove(conn)
     }
 }

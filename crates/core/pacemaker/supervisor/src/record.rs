@@ -24,7 +24,7 @@ impl Recorded for Supervisor {
             return Some(format!("{:?} {} {:?}", spawn.child, spawn.program, spawn.stdin));
         }
         let Output::Process(ProcessOrder::Start { process, launch }) = output else { return None };
-        let env = setup::without_inherited_values(&launch.env, &self.config.environment);
+        let env = setup::without_inherited_values(&launch.env, &self.config().environment);
         Some(format!("{process:?} {:?}", Launch { env, ..launch.clone() }))
     }
 }

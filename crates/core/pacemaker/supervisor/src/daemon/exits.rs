@@ -1,4 +1,4 @@
-//! Ends of daemons: what they mean for the node, and whether another one starts.
+//! Decides what follows from the exit of a subdaemon: a respawn, a shutdown or a panic.
 
 use std::time::Duration;
 
@@ -6,179 +6,171 @@ use pcmk_types::codes::ExitCode;
 use sansio::edge::{Level, ProcessId};
 use sansio::{Now, mutant};
 
-use crate::daemon::{Phase, Supervisor, Timer};
-use crate::probe::{Answer, Why};
-use crate::subdaemon::{CONTROLLER, State};
+use super::Supervisor;
+use crate::launch;
+use crate::phase::Phase;
+use crate::probe::{ProbePurpose, ProbeResult};
+use crate::runtime::{SIGKILL, Timer};
+use crate::subdaemon::{CONTROLLER, ProcessState, SUBDAEMONS};
 
-/// After so many ends of a daemon it is not started again.
-pub(crate) const MOST_ENDS: u32 = 100;
-/// Between looks for the membership daemon.
-const LOOK: Duration = Duration::from_secs(1);
-const KILL: i32 = 9;
+const COROSYNC_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 impl Supervisor {
-    /// The daemon that has ended, which is down from now on.
-    fn down(&mut self, process: ProcessId) -> Option<(usize, String)> {
-        let ward = self.ward_of(process)?;
-        let label = format!("{}[{}]", self.wards[ward].role.name, self.wards[ward].pid());
-        self.wards[ward].state = State::Down;
-        Some((ward, label))
-    }
-
-    /// [PCMKD-2] A daemon that says that this node must not go on is believed:
-    /// nothing is started again, and the membership daemon ends as well.
-    pub(crate) fn exited(&mut self, now: Now, process: ProcessId, code: i32) {
-        let Some((ward, label)) = self.down(process) else { return };
-        let status = ExitCode(code);
-        match status {
-            ExitCode::OK => {
-                self.log(Level::Info, format!("{label} exited with status 0 (OK)"));
-            }
+    /// [PCMKD-2] Handles an exit status. With 100, the subdaemon declares that the node must stay
+    /// down, so all subdaemons and then Corosync are stopped. With 101, it requests a panic.
+    pub(super) fn on_exited(&mut self, now: Now, process: ProcessId, code: i32) {
+        let Some((index, label)) = self.mark_down(process) else { return };
+        match ExitCode(code) {
+            ExitCode::OK => self.rt.log(Level::Info, format!("{label} exited with status 0 (OK)")),
             ExitCode::FATAL if !mutant::active("PCMKD-2/remove") => {
                 let text = format!("Shutting cluster down because {label} had fatal failure");
-                self.log(Level::Warning, text);
-                self.stays_down(now, ward);
+                self.rt.log(Level::Warning, text);
+                self.begin_fatal_shutdown(now, index);
             }
             ExitCode::PANIC if !mutant::active("PCMKD-2/weaken") => {
-                self.log(Level::Critical, format!("{label} instructed the machine to reset"));
-                let name = self.wards[ward].role.name;
-                return self.panic(name);
+                self.rt.log(Level::Critical, format!("{label} instructed the machine to reset"));
+                return self.panic(SUBDAEMONS[index].name);
             }
             other => {
                 let text = format!("{label} exited with status {code} ({})", other.text());
-                self.log(Level::Error, text);
+                self.rt.log(Level::Error, text);
             }
         }
-        self.ended(now, ward);
+        self.after_exit(now, index);
     }
 
-    fn stays_down(&mut self, now: Now, ward: usize) {
-        self.wards[ward].respawns = false;
-        self.fatal = true;
-        self.shut_down(now);
-    }
-
-    pub(crate) fn signalled(&mut self, now: Now, process: ProcessId, signal: i32, dumped: bool) {
-        let Some((ward, label)) = self.down(process) else { return };
-        let level = if signal == KILL { Level::Warning } else { Level::Error };
+    pub(super) fn on_signalled(&mut self, now: Now, process: ProcessId, signal: i32, dumped: bool) {
+        let Some((index, label)) = self.mark_down(process) else { return };
+        let level = if signal == SIGKILL { Level::Warning } else { Level::Error };
         let core = if dumped { " and dumped core" } else { "" };
         let name = signal_name(signal);
-        self.log(level, format!("{label} terminated with signal {signal} ({name}){core}"));
-        self.ended(now, ward);
+        self.rt.log(level, format!("{label} terminated with signal {signal} ({name}){core}"));
+        self.after_exit(now, index);
     }
 
-    /// One that was adopted: nobody knows its status.
-    pub(crate) fn gone(&mut self, now: Now, process: ProcessId) {
-        if self.sbd.is(process) {
-            return self.sbd_gone(now);
-        }
-        let Some((ward, label)) = self.down(process) else { return };
-        let level = if self.phase.ends() { Level::Notice } else { Level::Error };
-        self.log(level, format!("{label} terminated"));
-        self.ended(now, ward);
+    /// Handles the exit of an adopted subdaemon whose status the kernel does not report.
+    pub(super) fn on_gone(&mut self, now: Now, process: ProcessId) {
+        let Some((index, label)) = self.mark_down(process) else { return };
+        let level = if self.phase.is_shutting_down() { Level::Notice } else { Level::Error };
+        self.rt.log(level, format!("{label} terminated"));
+        self.after_exit(now, index);
     }
 
-    /// As if it had been there and said that it cannot run.
-    pub(crate) fn not_started(&mut self, now: Now, process: ProcessId, errno: i32) {
-        let Some(ward) = self.ward_of(process) else { return };
-        let program = self.program(ward);
+    /// Treats an executable that cannot be run like a subdaemon that has exited with status 100.
+    pub(super) fn on_not_started(&mut self, now: Now, process: ProcessId, errno: i32) {
+        let Some((index, _)) = self.mark_down(process) else { return };
+        let program = launch::executable(&self.config, &SUBDAEMONS[index]);
         let text = format!(
             "Could not execute {program} (errno {errno}), so Pacemaker is shutting down. Check the \
              installation"
         );
-        self.log(Level::Critical, text);
-        self.wards[ward].state = State::Down;
-        self.stays_down(now, ward);
-        self.ended(now, ward);
+        self.rt.log(Level::Critical, text);
+        self.begin_fatal_shutdown(now, index);
+        self.after_exit(now, index);
     }
 
-    fn ended(&mut self, now: Now, ward: usize) {
-        self.wards[ward].misses = 0;
-        self.wards[ward].ends += 1;
-        let name = self.wards[ward].role.name;
-        if self.wards[ward].ends > MOST_ENDS && self.wards[ward].respawns {
-            self.log(Level::Error, format!("Child respawn count exceeded by {name}"));
-            self.wards[ward].respawns = false;
-        }
-        if self.phase.ends() && !self.controller_needs(ward) {
-            self.stop_next(now);
-        } else if self.phase == Phase::Searching {
-            self.search_ends(now);
-        } else if self.phase == Phase::Waiting || !self.wards[ward].respawns {
-            // It is started with the others, or not at all.
+    /// Marks the subdaemon of a process as down. Returns its index, and `name[pid]` for the log.
+    fn mark_down(&mut self, process: ProcessId) -> Option<(usize, String)> {
+        let index = self.index_of(process)?;
+        let subdaemon = &mut self.subdaemons[index];
+        let label = format!("{}[{}]", subdaemon.name(), subdaemon.pid());
+        subdaemon.mark_down();
+        self.liveness.reset(index);
+        Some((index, label))
+    }
+
+    fn begin_fatal_shutdown(&mut self, now: Now, failed: usize) {
+        self.subdaemons[failed].disable_respawn();
+        self.shutdown.mark_fatal();
+        self.request_shutdown(now);
+    }
+
+    /// [PCMKD-7] Continues the current phase, or begins to respawn the subdaemon.
+    fn after_exit(&mut self, now: Now, index: usize) {
+        self.subdaemons[index].count_exit(&mut self.rt);
+        if self.phase.is_shutting_down() && !self.controller_needs(index) {
+            self.continue_shutdown(now);
+        } else if self.phase == Phase::Discovering {
+            self.check_discovery_done(now);
+        } else if self.phase == Phase::WaitingForSbd || !self.subdaemons[index].respawns() {
+            // It will be started together with the others, or not at all.
         } else if self.config.fail_fast {
-            self.log(Level::Error, format!("Rebooting system because of {name}"));
+            let name = SUBDAEMONS[index].name;
+            self.rt.log(Level::Error, format!("Rebooting system because of {name}"));
             self.panic(name);
         } else {
-            self.wards[ward].state = State::Judged;
-            self.ask(now, ward, Why::Respawn);
+            self.subdaemons[index].begin_respawn();
+            self.probes.start(&mut self.rt, now, index, ProbePurpose::Replacement);
         }
     }
 
-    /// [PCMKD-7] Whether a daemon is respawned although a shutdown has begun. Without the other
-    /// daemons, the controller cannot stop the resources, and the node would be fenced.
-    fn controller_needs(&self, ward: usize) -> bool {
-        let is_clean = !self.fatal && !self.config.fail_fast;
-        is_clean && self.wards[ward].respawns && self.wards[CONTROLLER].process().is_some()
+    /// [PCMKD-7] Whether a subdaemon is respawned although a shutdown has begun. Without the other
+    /// subdaemons, the controller cannot stop the resources, and the node would be fenced.
+    fn controller_needs(&self, index: usize) -> bool {
+        let is_clean = !self.shutdown.is_fatal() && !self.config.fail_fast;
+        is_clean
+            && self.subdaemons[index].respawns()
+            && self.subdaemons[CONTROLLER].process().is_some()
     }
 
-    /// Whether somebody else has the name of the one that ended.
-    pub(crate) fn place_looked_at(&mut self, now: Now, ward: usize, answer: &Answer) {
-        if self.wards[ward].state != State::Judged {
+    /// Adopts another instance that serves the endpoint of the subdaemon that has exited. If there
+    /// is none, continues with the respawn.
+    pub(super) fn on_replacement_probe(&mut self, now: Now, index: usize, result: &ProbeResult) {
+        let subdaemon = &mut self.subdaemons[index];
+        // A shutdown may have cancelled the respawn.
+        if subdaemon.state() != ProcessState::Exited {
             return;
         }
-        let role = self.wards[ward].role;
-        match answer {
-            Answer::By(peer) if self.is_authentic(ward, *peer) => {
+        let spec = subdaemon.spec();
+        match result {
+            ProbeResult::Served(peer)
+                if subdaemon.is_authentic(*peer, &self.config.cluster_user) =>
+            {
                 let text = format!(
                     "One-off suppressing strict respawning of a child process {}, appears alright \
                      per {} IPC end-point",
-                    role.name, role.service
+                    spec.name, spec.service
                 );
-                self.log(Level::Warning, text);
-                self.adopt(ward, peer.pid);
+                self.rt.log(Level::Warning, text);
+                subdaemon.adopt(&mut self.rt, peer.pid);
             }
-            _ if role.needs_cluster => self.ask(now, ward, Why::Cluster),
-            _ => self.respawn(ward),
+            _ if spec.needs_corosync => {
+                self.probes.start(&mut self.rt, now, index, ProbePurpose::Corosync);
+            }
+            _ => self.respawn(index),
         }
     }
 
-    fn respawn(&mut self, ward: usize) {
-        let name = self.wards[ward].role.name;
-        self.log(Level::Notice, format!("Respawning {name} subdaemon after unexpected exit"));
-        self.launch(ward);
-    }
-
-    /// Whether the membership daemon takes connections. It must also have let the
-    /// cluster's group in: a daemon that is refused says that its node must stay
-    /// down.
-    pub(crate) fn cluster_looked_at(&mut self, now: Now, ward: usize, answer: &Answer) {
-        let state = self.wards[ward].state;
-        if !matches!(state, State::Judged | State::Waits) {
+    /// Respawns a subdaemon if Corosync accepts connections. Corosync must also admit the cluster
+    /// group, because a subdaemon that it refuses exits with status 100.
+    pub(super) fn on_corosync_probe(&mut self, now: Now, index: usize, result: &ProbeResult) {
+        let subdaemon = &mut self.subdaemons[index];
+        if !matches!(subdaemon.state(), ProcessState::Exited | ProcessState::WaitingForCorosync) {
             return;
         }
-        if matches!(answer, Answer::By(_)) && self.cluster.knows_map() {
-            return self.respawn(ward);
+        if matches!(result, ProbeResult::Served(_)) && self.corosync.admits_cluster_group() {
+            return self.respawn(index);
         }
-        if state == State::Judged {
-            let name = self.wards[ward].role.name;
-            let text = format!("Not respawning {name} subdaemon until cluster returns");
-            self.log(Level::Notice, text);
-            self.wards[ward].state = State::Waits;
-        }
-        self.timers.arm_if_idle(Timer::Cluster, now.mono + LOOK);
+        subdaemon.wait_for_corosync(&mut self.rt);
+        self.rt.arm_if_idle(Timer::CorosyncRetry, now, COROSYNC_RETRY_DELAY);
     }
 
-    pub(crate) fn look_for_cluster(&mut self, now: Now) {
-        let waits = |ward: &usize| self.wards[*ward].state == State::Waits;
-        let waiting: Vec<usize> = (0..self.wards.len()).filter(waits).collect();
-        for ward in waiting {
-            self.ask(now, ward, Why::Cluster);
+    pub(super) fn probe_corosync_again(&mut self, now: Now) {
+        for (index, subdaemon) in self.subdaemons.iter().enumerate() {
+            if subdaemon.state() == ProcessState::WaitingForCorosync {
+                self.probes.start(&mut self.rt, now, index, ProbePurpose::Corosync);
+            }
         }
+    }
+
+    fn respawn(&mut self, index: usize) {
+        let name = SUBDAEMONS[index].name;
+        self.rt.log(Level::Notice, format!("Respawning {name} subdaemon after unexpected exit"));
+        self.launch(index);
     }
 }
 
-/// The signals by which daemons end, as the system calls them.
+/// The `strsignal(3)` texts of the signals that commonly terminate a daemon.
 fn signal_name(signal: i32) -> &'static str {
     match signal {
         4 => "Illegal instruction",

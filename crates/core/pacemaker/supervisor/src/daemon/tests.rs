@@ -1,5 +1,5 @@
-//! The supervisor on a machine that the tests play: processes that run, hang and
-//! die, names that they serve, a membership daemon that comes and goes.
+//! Tests of the supervisor on a simulated machine, on which processes run, hang and exit, and
+//! Corosync stops and starts.
 
 mod ends;
 mod machine;
@@ -7,9 +7,9 @@ mod requests;
 mod start;
 mod storm;
 
-/// What the mutants of the specification must break.
+/// The tests that must detect the mutants.
 #[cfg(debug_assertions)]
-const RULES: &[fn()] = &[start::strangers, ends::fatal_ends];
+const RULES: &[fn()] = &[start::unauthorized_processes, ends::fatal_exits];
 
 #[cfg(debug_assertions)]
 #[test]

@@ -1,11 +1,11 @@
-//! Ends: of daemons, of all of them, of the machine.
+//! Exits of subdaemons, liveness checks, shutdowns and panics.
 
 use std::time::Duration;
 
 use sansio::edge::{Input, ProcessEvent};
 
 use super::machine::{Machine, REBOOT, config};
-use crate::{Config, DAEMONS, PanicAction};
+use crate::{Config, PanicAction, SUBDAEMONS};
 
 const STOPS: [&str; 9] = [
     "Shutting down Pacemaker",
@@ -19,8 +19,8 @@ const STOPS: [&str; 9] = [
     "exit 0",
 ];
 
-/// The log without what accompanies each signal.
-fn orders(machine: &Machine) -> Vec<&str> {
+/// The log without the messages that accompany each signal.
+fn actions(machine: &Machine) -> Vec<&str> {
     let lines = machine.log.iter().map(String::as_str);
     lines.filter(|line| !line.starts_with("Stopping ") && !line.starts_with("Caught")).collect()
 }
@@ -29,7 +29,7 @@ fn orders(machine: &Machine) -> Vec<&str> {
 fn all_end_in_the_reverse_order() {
     let mut machine = Machine::running(config());
     machine.input(Input::Stop);
-    assert_eq!(orders(&machine), STOPS);
+    assert_eq!(actions(&machine), STOPS);
     assert!(machine.alive().is_empty());
 }
 
@@ -40,9 +40,9 @@ fn one_after_the_other_and_asked_twice_no_faster() {
     machine.process("pacemaker-controld").serves = true;
     machine.input(Input::Stop);
     machine.input(Input::Stop);
-    assert_eq!(machine.alive().len(), DAEMONS.len());
-    // The controller thaws, has stopped its resources, and ends.
-    machine.end("pacemaker-controld", Ok(0));
+    assert_eq!(machine.alive().len(), SUBDAEMONS.len());
+    // The controller resumes, stops its resources and exits.
+    machine.terminate("pacemaker-controld", Ok(0));
     assert!(machine.alive().is_empty());
     assert_eq!(machine.log.last().map(String::as_str), Some("exit 0"));
 }
@@ -50,16 +50,16 @@ fn one_after_the_other_and_asked_twice_no_faster() {
 #[test]
 fn daemons_are_respawned_until_the_controller_has_stopped() {
     let mut machine = Machine::running(config());
-    machine.process("pacemaker-controld").stubborn = true;
-    machine.process("pacemaker-fenced").stubborn = true;
+    machine.process("pacemaker-controld").ignores_sigterm = true;
+    machine.process("pacemaker-fenced").ignores_sigterm = true;
     machine.input(Input::Stop);
-    machine.end("pacemaker-attrd", Err(9));
-    assert_eq!(machine.alive().len(), DAEMONS.len());
+    machine.terminate("pacemaker-attrd", Err(9));
+    assert_eq!(machine.alive().len(), SUBDAEMONS.len());
 
-    machine.end("pacemaker-controld", Ok(0));
-    machine.end("pacemaker-based", Err(9));
+    machine.terminate("pacemaker-controld", Ok(0));
+    machine.terminate("pacemaker-based", Err(9));
     assert_eq!(machine.alive(), ["pacemaker-fenced"]);
-    machine.end("pacemaker-fenced", Ok(0));
+    machine.terminate("pacemaker-fenced", Ok(0));
     assert_eq!(machine.log.last().map(String::as_str), Some("exit 0"));
 }
 
@@ -67,12 +67,12 @@ fn daemons_are_respawned_until_the_controller_has_stopped() {
 fn a_shutdown_after_a_fatal_error_or_with_fail_fast_respawns_nothing() {
     for fail_fast in [false, true] {
         let mut machine = Machine::running(Config { fail_fast, ..config() });
-        machine.process("pacemaker-controld").stubborn = true;
+        machine.process("pacemaker-controld").ignores_sigterm = true;
         machine.input(Input::Stop);
         if !fail_fast {
-            machine.end("pacemaker-schedulerd", Ok(100));
+            machine.terminate("pacemaker-schedulerd", Ok(100));
         }
-        machine.end("pacemaker-attrd", Err(9));
+        machine.terminate("pacemaker-attrd", Err(9));
         assert!(!machine.alive().contains(&"pacemaker-attrd"));
         assert!(!machine.log.iter().any(|line| line.starts_with("reset")), "{:?}", machine.log);
     }
@@ -81,17 +81,17 @@ fn a_shutdown_after_a_fatal_error_or_with_fail_fast_respawns_nothing() {
 #[test]
 fn what_does_not_end_is_forced_but_never_the_controller() {
     let mut machine = Machine::running(config());
-    // It answers, but does not end: the checks are content.
-    machine.process("pacemaker-controld").stubborn = true;
-    machine.process("pacemaker-fenced").stubborn = true;
+    // These pass the liveness checks, but ignore SIGTERM.
+    machine.process("pacemaker-controld").ignores_sigterm = true;
+    machine.process("pacemaker-fenced").ignores_sigterm = true;
     machine.input(Input::Stop);
-    machine.pass(3_600_000);
-    assert_eq!(machine.alive().len(), DAEMONS.len(), "resources take their time");
-    machine.end("pacemaker-controld", Ok(0));
+    machine.advance(3_600_000);
+    assert_eq!(machine.alive().len(), SUBDAEMONS.len(), "resources take their time");
+    machine.terminate("pacemaker-controld", Ok(0));
     assert_eq!(machine.alive(), ["pacemaker-based", "pacemaker-fenced"]);
-    machine.pass(179_000);
+    machine.advance(179_000);
     assert_eq!(machine.alive().len(), 2);
-    machine.pass(2_000);
+    machine.advance(2_000);
     assert!(machine.alive().is_empty());
     assert!(machine.log.contains(&"signal 6 to pacemaker-fenced".to_string()));
 }
@@ -100,10 +100,10 @@ fn what_does_not_end_is_forced_but_never_the_controller() {
 fn the_killed_are_replaced_at_once_and_a_hundred_times() {
     let mut machine = Machine::running(config());
     for round in 0..=100 {
-        assert_eq!(machine.alive().len(), DAEMONS.len(), "round {round}");
-        machine.end("pacemaker-schedulerd", Err(9));
+        assert_eq!(machine.alive().len(), SUBDAEMONS.len(), "round {round}");
+        machine.terminate("pacemaker-schedulerd", Err(9));
     }
-    assert_eq!(machine.alive().len(), DAEMONS.len() - 1);
+    assert_eq!(machine.alive().len(), SUBDAEMONS.len() - 1);
     let last = machine.log.last().map(String::as_str);
     assert_eq!(last, Some("Child respawn count exceeded by pacemaker-schedulerd"));
 }
@@ -113,12 +113,12 @@ fn one_that_hangs_is_killed_after_five_questions() {
     let mut machine = Machine::running(config());
     let pid = machine.pid_of("pacemaker-fenced");
     machine.process("pacemaker-fenced").frozen = true;
-    machine.pass(26_000);
+    machine.advance(26_000);
     assert_eq!(machine.pid_of("pacemaker-fenced"), pid);
-    machine.pass(12_000);
+    machine.advance(12_000);
     assert_ne!(machine.pid_of("pacemaker-fenced"), pid);
-    let said = format!("pacemaker-fenced[{pid}] is unresponsive to IPC after ");
-    let attempts = machine.log.iter().filter(|line| line.starts_with(&said)).count();
+    let prefix = format!("pacemaker-fenced[{pid}] is unresponsive to IPC after ");
+    let attempts = machine.log.iter().filter(|line| line.starts_with(&prefix)).count();
     assert_eq!(attempts, 5, "{:?}", machine.log);
 }
 
@@ -127,15 +127,15 @@ fn a_full_dev_shm_kills_only_a_daemon_that_hangs() {
     let mut machine = Machine::running(config());
     let before: Vec<u32> = machine.processes.keys().copied().collect();
     machine.refusal = Some("No space left on device (os error 28)");
-    machine.pass(120_000);
+    machine.advance(120_000);
     assert_eq!(machine.processes.keys().copied().collect::<Vec<_>>(), before);
-    assert_eq!(machine.log.len(), DAEMONS.len(), "{:?}", machine.log);
+    assert_eq!(machine.log.len(), SUBDAEMONS.len(), "{:?}", machine.log);
     assert!(machine.log.iter().all(|line| line.ends_with("Check the space in /dev/shm")));
-    assert!(machine.core.progress_s >= 119, "sbd would reset the node");
+    assert!(machine.core.liveness.last_progress_s() >= 119, "sbd would reset the node");
 
     let hung = machine.pid_of("pacemaker-execd");
     machine.process("pacemaker-execd").frozen = true;
-    machine.pass(40_000);
+    machine.advance(40_000);
     assert_ne!(machine.pid_of("pacemaker-execd"), hung);
 }
 
@@ -144,7 +144,7 @@ fn other_refusals_count_as_no_answer() {
     let mut machine = Machine::running(config());
     let pid = machine.pid_of("pacemaker-based");
     machine.refusal = Some("Resource temporarily unavailable (os error 11)");
-    machine.pass(40_000);
+    machine.advance(40_000);
     assert!(!machine.processes.contains_key(&pid));
 }
 
@@ -152,37 +152,37 @@ fn other_refusals_count_as_no_answer() {
 fn without_corosync_its_clients_wait_for_it() {
     let mut machine = Machine::running(config());
     machine.set_corosync(false);
-    machine.end("pacemaker-based", Ok(102));
-    machine.end("pacemaker-execd", Err(9));
-    assert_eq!(machine.alive().len(), DAEMONS.len() - 1, "execd needs no cluster");
-    machine.pass(20_000);
+    machine.terminate("pacemaker-based", Ok(102));
+    machine.terminate("pacemaker-execd", Err(9));
+    assert_eq!(machine.alive().len(), SUBDAEMONS.len() - 1, "execd needs no cluster");
+    machine.advance(20_000);
     let waits = "Not respawning pacemaker-based subdaemon until cluster returns";
     assert_eq!(machine.log.iter().filter(|line| *line == waits).count(), 1);
     machine.set_corosync(true);
-    machine.pass(10_000);
-    assert_eq!(machine.alive().len(), DAEMONS.len());
+    machine.advance(10_000);
+    assert_eq!(machine.alive().len(), SUBDAEMONS.len());
 }
 
 #[test]
 fn what_ends_the_node() {
-    fatal_ends();
+    fatal_exits();
 }
 
 /// [PCMKD-2]
-pub(super) fn fatal_ends() {
+pub(super) fn fatal_exits() {
     let mut machine = Machine::running(config());
-    machine.end("pacemaker-controld", Ok(100));
+    machine.terminate("pacemaker-controld", Ok(100));
     assert!(machine.alive().is_empty());
     let last: Vec<&str> = machine.log.iter().rev().take(3).map(String::as_str).collect();
-    let wanted = [
+    let expected = [
         "exit 100",
         "corosync is asked to end",
         "Shutting down and staying down after fatal error",
     ];
-    assert_eq!(last, wanted);
+    assert_eq!(last, expected);
 
     let mut machine = Machine::running(config());
-    machine.end("pacemaker-controld", Ok(101));
+    machine.terminate("pacemaker-controld", Ok(101));
     assert!(machine.log.contains(&format!("reset {REBOOT:?}")), "{:?}", machine.log);
     assert!(machine.log.contains(&"exit 100".to_string()));
 }
@@ -193,8 +193,9 @@ fn a_panic_goes_by_sbd_where_it_runs() {
     machine.run();
     machine.log.clear();
     machine.input(Input::Process(ProcessEvent::Panic));
-    let wanted = ["Signaling sbd[101] to panic the system: SIGQUIT", "signal 9 to sbd", "exit 100"];
-    assert_eq!(machine.log[..3], wanted);
+    let expected =
+        ["Signaling sbd[101] to panic the system: SIGQUIT", "signal 9 to sbd", "exit 100"];
+    assert_eq!(machine.log[..3], expected);
 }
 
 #[test]
@@ -202,16 +203,16 @@ fn ways_to_panic() {
     let action = PanicAction::parse(Some("sync-off"));
     let mut machine =
         Machine::running(Config { fail_fast: true, panic_action: action, ..config() });
-    machine.end("pacemaker-attrd", Err(6));
+    machine.terminate("pacemaker-attrd", Err(6));
     let at = machine.log.iter().position(|line| line == "flush").expect("disks first");
     assert_eq!(machine.log[at + 1], "reset PowerOffNow");
-    for (value, wanted) in [
+    for (value, expected) in [
         (None, "RebootNow"),
         (Some("crash"), "CrashNow"),
         (Some("Off"), "PowerOffNow"),
         (Some("nonsense"), "RebootNow"),
     ] {
-        assert_eq!(format!("{:?}", PanicAction::parse(value).reset), wanted);
+        assert_eq!(format!("{:?}", PanicAction::parse(value).reset), expected);
     }
 }
 
@@ -221,8 +222,8 @@ fn a_delay_comes_before_the_exit() {
     let mut machine = Machine::running(Config { shutdown_delay, ..config() });
     machine.input(Input::Stop);
     assert_eq!(machine.log.last().map(String::as_str), Some("flush"));
-    machine.pass(4_900);
+    machine.advance(4_900);
     assert_eq!(machine.log.last().map(String::as_str), Some("flush"));
-    machine.pass(200);
+    machine.advance(200);
     assert_eq!(machine.log.last().map(String::as_str), Some("exit 0"));
 }

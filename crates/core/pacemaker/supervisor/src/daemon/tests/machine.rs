@@ -1,4 +1,4 @@
-//! The machine.
+//! A simulated machine: processes, IPC endpoints, a clock and a minimal Corosync.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -8,24 +8,23 @@ use sansio::edge::{
 };
 use sansio::{Core, Mono, NoJob, Now, Wall};
 
-use crate::{Config, DAEMONS, PanicAction, Supervisor};
+use crate::{Config, PanicAction, SUBDAEMONS, Supervisor};
 
 pub(super) const HACLUSTER: u32 = 115;
 pub(super) const HACLIENT: u32 = 121;
 
-/// A process of the machine.
 #[derive(Clone, Debug)]
 pub(super) struct Process {
     pub(super) program: String,
     pub(super) uid: u32,
     pub(super) gid: u32,
-    /// Whether it serves its name.
+    /// Whether it serves its IPC endpoint.
     pub(super) serves: bool,
-    /// Stopped by SIGSTOP: only SIGKILL ends it.
+    /// Stopped by SIGSTOP, so that only SIGKILL terminates it.
     pub(super) frozen: bool,
-    /// Ends only when it is forced.
-    pub(super) stubborn: bool,
-    /// Started by the supervisor of today, which learns its status.
+    /// It ignores SIGTERM.
+    pub(super) ignores_sigterm: bool,
+    /// Its handle, if the supervisor under test started it and therefore learns its exit status.
     child_of: Option<ProcessId>,
 }
 
@@ -36,18 +35,18 @@ pub(super) struct Machine {
     pub(super) corosync: bool,
     /// The error with which all daemons refuse connections.
     pub(super) refusal: Option<&'static str>,
-    /// What `logging.debug` is in its map.
+    /// The value of Corosync's `logging.debug`.
     pub(super) debug: Option<&'static str>,
-    /// What has happened, a line each.
+    /// The supervisor's log messages and actions, one per line.
     pub(super) log: Vec<String>,
-    /// Frames to clients.
-    pub(super) said: Vec<(Conn, Frame)>,
-    /// The last environment that a daemon got.
+    /// The frames that were sent to clients.
+    pub(super) to_clients: Vec<(Conn, Frame)>,
+    /// The environment of the subdaemon that was started last.
     pub(super) environment: Vec<(String, String)>,
-    /// The supervisor has ended.
-    over: bool,
-    /// Handles of processes.
-    held: BTreeMap<ProcessId, u32>,
+    /// Whether the supervisor has exited.
+    has_exited: bool,
+    /// The process ID behind each of the supervisor's handles.
+    handles: BTreeMap<ProcessId, u32>,
     services: BTreeMap<Conn, String>,
     inputs: VecDeque<Input<NoJob>>,
     next_pid: u32,
@@ -55,9 +54,9 @@ pub(super) struct Machine {
 
 pub(super) fn config() -> Config {
     Config {
-        programs: "/usr/lib/pacemaker".into(),
+        daemon_dir: "/usr/lib/pacemaker".into(),
         environment: vec![("PATH".into(), "/bin".into())],
-        recordings: Some("/rec".into()),
+        recording_dir: Some("/rec".into()),
         cluster_user: Account { uid: HACLUSTER, gid: HACLIENT, groups: vec![HACLIENT] },
         host_name: "n1".into(),
         pid: 2,
@@ -72,7 +71,7 @@ pub(super) fn config() -> Config {
 }
 
 impl Machine {
-    /// With what runs already, by name.
+    /// A machine on which the named programs are already running.
     pub(super) fn new(config: Config, running: &[&str]) -> Self {
         let mut machine = Self {
             core: Supervisor::new(now(0), config),
@@ -82,10 +81,10 @@ impl Machine {
             refusal: None,
             debug: None,
             log: Vec::new(),
-            said: Vec::new(),
+            to_clients: Vec::new(),
             environment: Vec::new(),
-            over: false,
-            held: BTreeMap::new(),
+            has_exited: false,
+            handles: BTreeMap::new(),
             services: BTreeMap::new(),
             inputs: VecDeque::new(),
             next_pid: 100,
@@ -96,20 +95,20 @@ impl Machine {
         machine
     }
 
-    /// A machine on which all daemons have come up; the log begins behind that.
+    /// A machine on which all subdaemons have started. The log of the startup is discarded.
     pub(super) fn running(config: Config) -> Self {
         let mut machine = Self::new(config, &[]);
         machine.run();
-        assert_eq!(machine.alive(), DAEMONS.iter().map(|role| role.name).collect::<Vec<_>>());
+        assert_eq!(machine.alive(), SUBDAEMONS.iter().map(|spec| spec.name).collect::<Vec<_>>());
         machine.log.clear();
         machine
     }
 
-    /// A process that nobody asked for.
+    /// Starts a process without the supervisor's involvement.
     pub(super) fn spawn(&mut self, name: &str) -> u32 {
-        let role = DAEMONS.iter().find(|role| role.name == name);
-        let (program, uid, gid) = match role {
-            Some(role) if role.as_cluster_user => {
+        let spec = SUBDAEMONS.iter().find(|spec| spec.name == name);
+        let (program, uid, gid) = match spec {
+            Some(spec) if spec.as_cluster_user => {
                 (format!("/usr/lib/pacemaker/{name}"), HACLUSTER, HACLIENT)
             }
             Some(_) => (format!("/usr/lib/pacemaker/{name}"), 0, 0),
@@ -121,7 +120,7 @@ impl Machine {
             gid,
             serves: true,
             frozen: false,
-            stubborn: false,
+            ignores_sigterm: false,
             child_of: None,
         };
         self.add(process)
@@ -133,7 +132,7 @@ impl Machine {
         self.next_pid
     }
 
-    /// Names of what runs, in order of the pids.
+    /// The names of the running programs, ordered by process ID.
     pub(super) fn alive(&self) -> Vec<&str> {
         self.processes.values().map(|p| p.program.rsplit('/').next().unwrap_or_default()).collect()
     }
@@ -148,18 +147,18 @@ impl Machine {
         self.processes.get_mut(&pid).expect("it runs")
     }
 
-    /// Ends a process by itself (a status) or by a signal.
-    pub(super) fn end(&mut self, name: &str, code: Result<i32, i32>) {
+    /// Terminates a process with an exit status (`Ok`) or a signal (`Err`).
+    pub(super) fn terminate(&mut self, name: &str, code: Result<i32, i32>) {
         let pid = self.pid_of(name);
-        self.end_pid(pid, code);
+        self.terminate_pid(pid, code);
         self.run();
     }
 
-    fn end_pid(&mut self, pid: u32, code: Result<i32, i32>) {
+    fn terminate_pid(&mut self, pid: u32, code: Result<i32, i32>) {
         let Some(process) = self.processes.remove(&pid) else { return };
-        let holders = self.held.iter().filter(|(_, held)| **held == pid);
+        let holders = self.handles.iter().filter(|(_, handles)| **handles == pid);
         for holder in holders.map(|(holder, _)| *holder).collect::<Vec<_>>() {
-            self.held.remove(&holder);
+            self.handles.remove(&holder);
             let event = match code {
                 _ if process.child_of != Some(holder) => ProcessEvent::Gone { process: holder },
                 Ok(code) => ProcessEvent::Exited { process: holder, code },
@@ -171,13 +170,17 @@ impl Machine {
         }
     }
 
-    /// Corosync goes, or comes back.
+    /// Stops or starts Corosync.
     pub(super) fn set_corosync(&mut self, runs: bool) {
         self.corosync = runs;
         if !runs {
-            let ours = |service: &str| matches!(service, "cmap" | "cfg" | "cpg");
-            let lost: Vec<Conn> =
-                self.services.iter().filter(|(_, s)| ours(s)).map(|(conn, _)| *conn).collect();
+            let is_corosync = |service: &str| matches!(service, "cmap" | "cfg" | "cpg");
+            let lost: Vec<Conn> = self
+                .services
+                .iter()
+                .filter(|(_, s)| is_corosync(s))
+                .map(|(conn, _)| *conn)
+                .collect();
             for conn in lost {
                 self.services.remove(&conn);
                 self.inputs.push_back(Input::Closed { conn, why: "hung up".into() });
@@ -191,14 +194,14 @@ impl Machine {
         self.run();
     }
 
-    /// Until nothing is left to do now.
+    /// Runs until nothing is left to do at the current time.
     pub(super) fn run(&mut self) {
         loop {
             while let Some(output) = self.core.poll_output() {
                 self.perform(output);
             }
             let now = now(self.now_ms);
-            if self.over {
+            if self.has_exited {
                 return;
             }
             if self.core.poll_timeout().is_some_and(|due| due <= now.mono) {
@@ -211,12 +214,12 @@ impl Machine {
         }
     }
 
-    /// Lets time go by.
-    pub(super) fn pass(&mut self, ms: u64) {
+    /// Advances the clock and handles the timers that are due.
+    pub(super) fn advance(&mut self, ms: u64) {
         let end = self.now_ms + ms;
         self.run();
         while let Some(due) = self.core.poll_timeout().filter(|due| *due <= now(end).mono) {
-            if self.over {
+            if self.has_exited {
                 break;
             }
             self.now_ms = self.now_ms.max(due.0.div_ceil(1_000_000));
@@ -230,16 +233,16 @@ impl Machine {
             Output::Connect { conn, service } => self.connect(conn, service),
             Output::Close { conn, .. } => drop(self.services.remove(&conn)),
             Output::Frame { conn, frame } if frame.channel == Channel::Request => {
-                self.asked(conn, &frame);
+                self.answer_as_corosync(conn, &frame);
             }
-            Output::Frame { conn, frame } => self.said.push((conn, frame)),
-            Output::Process(order) => self.obey(order),
+            Output::Frame { conn, frame } => self.to_clients.push((conn, frame)),
+            Output::Process(order) => self.execute_order(order),
             Output::Log { level, text, .. } if level <= Level::Notice => self.log.push(text),
             Output::Reset(how) => self.log.push(format!("reset {how:?}")),
             Output::Flush => self.log.push("flush".into()),
             Output::Ready => self.log.push("ready".into()),
             Output::Exit { code } => {
-                self.over = true;
+                self.has_exited = true;
                 self.log.push(format!("exit {code}"));
             }
             _ => {}
@@ -257,8 +260,8 @@ impl Machine {
             self.services.insert(conn, service);
             return;
         }
-        let role = DAEMONS.iter().find(|role| role.service == service).expect("a daemon's");
-        let serves = |(_, p): &(&u32, &Process)| p.serves && p.program.ends_with(role.name);
+        let spec = SUBDAEMONS.iter().find(|spec| spec.service == service).expect("a daemon's");
+        let serves = |(_, p): &(&u32, &Process)| p.serves && p.program.ends_with(spec.name);
         match self.processes.iter().find(serves) {
             None => self.inputs.push_back(closed),
             Some((_, process)) if process.frozen => {}
@@ -273,8 +276,8 @@ impl Machine {
         }
     }
 
-    /// Corosync's part: a map with nothing in it but `logging.debug`.
-    fn asked(&mut self, conn: Conn, frame: &Frame) {
+    /// Answers a request as Corosync would, with a cmap that has only `logging.debug`.
+    fn answer_as_corosync(&mut self, conn: Conn, frame: &Frame) {
         let service = self.services.get(&conn).cloned().unwrap_or_default();
         let (mut error, mut body) = (1, vec![0; 8]);
         if (service.as_str(), frame.id) == ("cmap", 2) {
@@ -304,13 +307,13 @@ impl Machine {
         }
     }
 
-    fn obey(&mut self, order: ProcessOrder) {
+    fn execute_order(&mut self, order: ProcessOrder) {
         match order {
             ProcessOrder::Start { process, launch } => self.start(process, launch),
             ProcessOrder::Adopt { process, pid } => {
                 let event = match self.processes.contains_key(&pid) {
                     true => {
-                        self.held.insert(process, pid);
+                        self.handles.insert(process, pid);
                         ProcessEvent::Running { process, pid }
                     }
                     false => ProcessEvent::Gone { process },
@@ -318,16 +321,16 @@ impl Machine {
                 self.inputs.push_back(Input::Process(event));
             }
             ProcessOrder::Signal { process, signal } => {
-                let Some(pid) = self.held.get(&process).copied() else { return };
+                let Some(pid) = self.handles.get(&process).copied() else { return };
                 let Some(target) = self.processes.get(&pid) else { return };
                 let name = target.program.rsplit('/').next().unwrap_or_default().to_owned();
                 self.log.push(format!("signal {signal} to {name}"));
                 match signal {
-                    9 => self.end_pid(pid, Err(9)),
+                    9 => self.terminate_pid(pid, Err(9)),
                     _ if target.frozen => {}
-                    15 if target.stubborn => {}
-                    15 => self.end_pid(pid, Ok(0)),
-                    _ => self.end_pid(pid, Err(signal)),
+                    15 if target.ignores_sigterm => {}
+                    15 => self.terminate_pid(pid, Ok(0)),
+                    _ => self.terminate_pid(pid, Err(signal)),
                 }
             }
             ProcessOrder::Find { process, program } => {
@@ -351,15 +354,14 @@ impl Machine {
             gid,
             serves: true,
             frozen: false,
-            stubborn: false,
+            ignores_sigterm: false,
             child_of: Some(process),
         });
-        self.held.insert(process, pid);
+        self.handles.insert(process, pid);
         self.inputs.push_back(Input::Process(ProcessEvent::Running { process, pid }));
     }
 }
 
-/// Resets by name.
 pub(super) const REBOOT: Reset = Reset::RebootNow;
 
 pub(super) fn now(ms: u64) -> Now {

@@ -1,9 +1,9 @@
-//! Start and adoption.
+//! Startup, and the adoption of running subdaemons.
 
 use sansio::edge::{Input, Level, Output};
 
 use super::machine::{HACLIENT, HACLUSTER, Machine, config, now};
-use crate::{Config, DAEMONS};
+use crate::{Config, SUBDAEMONS};
 
 const STARTS: [&str; 8] = [
     "start pacemaker-based as 115",
@@ -37,10 +37,10 @@ fn daemons_start_in_order_with_what_they_need_to_know() {
         ("SYSTOLE_RECORDING", Some("/rec/pacemaker-controld")),
         ("PCMK_respawned", None),
     ];
-    for (name, wanted) in settings {
-        assert_eq!(value(&machine, name), wanted, "{name}");
+    for (name, expected) in settings {
+        assert_eq!(value(&machine, name), expected, "{name}");
     }
-    machine.end("pacemaker-execd", Err(9));
+    machine.terminate("pacemaker-execd", Err(9));
     assert_eq!(value(&machine, "PCMK_respawned"), Some("true"));
 }
 
@@ -58,7 +58,7 @@ fn the_administrators_word_on_debugging_counts_before_corosyncs() {
 fn without_corosync_nothing_starts() {
     let mut machine = Machine::new(config(), &[]);
     machine.corosync = false;
-    machine.pass(60_000);
+    machine.advance(60_000);
     assert_eq!(machine.alive(), [""; 0]);
     let (last, before) = machine.log.split_last().expect("a log");
     assert_eq!(last, "exit 69");
@@ -76,15 +76,15 @@ fn a_stop_before_anything_has_started_is_quick() {
 
 #[test]
 fn who_runs_already_is_adopted() {
-    let names: Vec<&str> = DAEMONS.iter().map(|role| role.name).collect();
+    let names: Vec<&str> = SUBDAEMONS.iter().map(|spec| spec.name).collect();
     let mut machine = Machine::new(config(), &names);
     machine.run();
     assert_eq!(machine.alive(), names);
     assert!(machine.log[0].starts_with("Tracking existing pacemaker-based process (pid=101)"));
     assert!(!machine.log.iter().any(|line| line.starts_with("start ")), "{:?}", machine.log);
-    // Their end is seen though they are not ours.
+    // Their exit is detected although they are not children of the supervisor.
     machine.log.clear();
-    machine.end("pacemaker-attrd", Err(9));
+    machine.terminate("pacemaker-attrd", Err(9));
     assert_eq!(
         machine.log,
         [
@@ -99,10 +99,10 @@ fn who_runs_already_is_adopted() {
 fn one_that_hangs_is_adopted_and_replaced_while_the_others_start() {
     let mut machine = Machine::new(config(), &["pacemaker-execd"]);
     machine.process("pacemaker-execd").frozen = true;
-    machine.pass(10_000);
-    assert_eq!(machine.alive().len(), DAEMONS.len());
+    machine.advance(10_000);
+    assert_eq!(machine.alive().len(), SUBDAEMONS.len());
     assert!(machine.process("pacemaker-execd").frozen);
-    machine.pass(40_000);
+    machine.advance(40_000);
     assert!(!machine.process("pacemaker-execd").frozen);
     assert!(machine.log.contains(&"signal 9 to pacemaker-execd".to_string()));
 }
@@ -113,19 +113,19 @@ fn a_program_that_only_prints_something_is_no_daemon() {
     machine.process("pacemaker-controld").serves = false;
     machine.run();
     assert_eq!(machine.alive(), ["pacemaker-controld"], "it is waited for");
-    machine.end("pacemaker-controld", Ok(0));
-    machine.pass(1_000);
+    machine.terminate("pacemaker-controld", Ok(0));
+    machine.advance(1_000);
     assert_eq!(machine.log, STARTS);
 }
 
 #[test]
 fn who_may_serve_a_name() {
-    strangers();
+    unauthorized_processes();
 }
 
 /// [PCMKD-1]
-pub(super) fn strangers() {
-    for (uid, gid, daemon, may) in [
+pub(super) fn unauthorized_processes() {
+    for (uid, gid, daemon, is_allowed) in [
         (0, 0, "pacemaker-based", true),
         (HACLUSTER, HACLIENT, "pacemaker-based", true),
         (1000, 1000, "pacemaker-based", false),
@@ -138,18 +138,18 @@ pub(super) fn strangers() {
         (process.uid, process.gid) = (uid, gid);
         machine.run();
         let refused = machine.log.iter().any(|line| line == "exit 73");
-        assert_eq!(refused, !may, "{uid}:{gid} as {daemon}: {:?}", machine.log);
+        assert_eq!(refused, !is_allowed, "{uid}:{gid} as {daemon}: {:?}", machine.log);
     }
 }
 
 #[test]
 fn lines_of_the_membership_conversation_are_told() {
     let mut core = crate::Supervisor::new(now(0), config());
-    let mut said = Vec::new();
+    let mut outputs = Vec::new();
     while let Some(output) = sansio::Core::poll_output(&mut core) {
-        said.push(output);
+        outputs.push(output);
     }
-    let connects = said.iter().filter(|output| matches!(output, Output::Connect { .. })).count();
+    let connects = outputs.iter().filter(|output| matches!(output, Output::Connect { .. })).count();
     assert_eq!(connects, 2, "map and shutdowns");
-    assert!(!said.iter().any(|o| matches!(o, Output::Log { level: Level::Error, .. })));
+    assert!(!outputs.iter().any(|o| matches!(o, Output::Log { level: Level::Error, .. })));
 }
