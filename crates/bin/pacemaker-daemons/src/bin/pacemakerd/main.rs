@@ -6,8 +6,8 @@
 
 mod arguments;
 mod features;
-mod place;
-mod request;
+mod shutdown;
+mod system;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -44,7 +44,7 @@ fn main() -> ExitCode {
         }
         Ok(Command::Version(output)) => features::show_version(&output),
         Ok(Command::Features(output)) => features::show(&output),
-        Ok(Command::ShutDown) => request::shut_down(),
+        Ok(Command::ShutDown) => shutdown::shut_down(),
         Ok(Command::Run(run)) => serve(run),
         Err(why) => {
             eprintln!("{DAEMON}: {why}");
@@ -54,17 +54,17 @@ fn main() -> ExitCode {
 }
 
 fn serve(run: Run) -> ExitCode {
-    let user = match place::cluster_user() {
+    let user = match system::cluster_user() {
         Ok(user) => user,
         Err(why) => {
             eprintln!("{DAEMON}: {why}, aborting Pacemaker startup");
             return ExitCode::from(exit::NO_USER);
         }
     };
-    let mut troubles = place::folders(&user);
-    troubles.extend(place::allow_core_dumps());
+    let mut troubles = system::folders(&user);
+    troubles.extend(system::allow_core_dumps());
     if let Some(folder) = recordings() {
-        troubles.extend(place::folders_of_recordings(&folder, &user));
+        troubles.extend(system::folders_of_recordings(&folder, &user));
     }
     let environment = Environment::of_process();
     let options = Options { verbosity: run.verbose, log_files: Vec::new() };
@@ -134,7 +134,7 @@ fn core_config(
     let delay = settings.option("shutdown_delay").and_then(pcmk_types::interval::interval_ms);
     supervisor::Config {
         programs: PROGRAMS.into(),
-        environment: place::environment(settings, run.standby),
+        environment: system::environment(settings, run.standby),
         recordings: recordings(),
         cluster_user,
         host_name,

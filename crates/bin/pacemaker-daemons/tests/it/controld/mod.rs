@@ -1,3 +1,3 @@
 //! The program as it is called.
 
-mod words;
+mod cli;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use compare::execd::Talk;
 use pcmk_client::ipc::Client;
 
-use crate::execd::room::{OURS, isolated};
+use crate::execd::sandbox::{OURS, isolated};
 
 const NOBODY: u32 = 65534;
 /// For a refusal or an answer.

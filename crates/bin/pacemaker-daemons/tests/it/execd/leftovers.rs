@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use compare::execd::{Talk, runs};
 
-use crate::execd::room::{OURS, isolated, log_with};
+use crate::execd::sandbox::{OURS, isolated, log_with};
 
 fn kill_the_executor_and_restart_it() {
     let mut first = Talk::start(OURS);

@@ -2,7 +2,7 @@
 
 use compare::execd::Talk;
 
-use crate::execd::room::{OURS, isolated, log_with};
+use crate::execd::sandbox::{OURS, isolated, log_with};
 
 #[test]
 fn error_output_is_logged() {

@@ -20,7 +20,7 @@ use compare::execd::Talk;
 use nix::mount::{MsFlags, mount};
 use testkit::Subprocess;
 
-use crate::execd::room::{OURS, REFERENCE, furnish};
+use crate::execd::sandbox::{OURS, REFERENCE, furnish};
 
 /// What services write below.
 const COPIES: [&str; 4] = ["/etc", "/var", "/usr/bin", "/srv"];

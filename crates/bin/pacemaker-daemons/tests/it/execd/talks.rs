@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use compare::execd::differences;
 use testkit::{Subprocess, unshare};
 
-use crate::execd::room::{OURS, REFERENCE, furnish};
+use crate::execd::sandbox::{OURS, REFERENCE, furnish};
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/execd/talks")

@@ -1,6 +1,6 @@
 //! The scheduler as a process, beside Debian's: the same requests to both.
 
-mod place;
-mod talk;
+mod cli;
+mod client;
+mod sandbox;
 mod talks;
-mod words;

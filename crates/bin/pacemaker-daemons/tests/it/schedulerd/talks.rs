@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use testkit::{Subprocess, unshare};
 
-use crate::schedulerd::place::{OURS, REFERENCE, furnish};
-use crate::schedulerd::talk::Talk;
+use crate::schedulerd::client::Talk;
+use crate::schedulerd::sandbox::{OURS, REFERENCE, furnish};
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedulerd/talks")

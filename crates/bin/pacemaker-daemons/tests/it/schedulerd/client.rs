@@ -24,7 +24,7 @@ use messaging::ipc::Text;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Group, Pid, User};
 
-use crate::schedulerd::place::{INPUTS, logged, start};
+use crate::schedulerd::sandbox::{INPUTS, logged, start};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 

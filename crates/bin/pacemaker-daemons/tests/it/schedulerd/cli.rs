@@ -4,7 +4,7 @@ use std::process::Command;
 
 use ha_xml::Document;
 
-use crate::schedulerd::place::{OURS, REFERENCE};
+use crate::schedulerd::sandbox::{OURS, REFERENCE};
 
 fn metadata(program: &str) -> Vec<(String, String, String, Vec<String>)> {
     let output = Command::new(program).arg("metadata").output().expect("it runs");

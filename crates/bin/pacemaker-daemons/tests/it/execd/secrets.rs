@@ -4,7 +4,7 @@ use std::path::Path;
 
 use compare::execd::Talk;
 
-use crate::execd::room::{OURS, isolated};
+use crate::execd::sandbox::{OURS, isolated};
 
 const SECRET: &str = "hush-8f3b9d";
 const RECORDING: &str = "/tmp/recording";

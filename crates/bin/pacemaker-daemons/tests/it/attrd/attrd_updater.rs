@@ -1,4 +1,4 @@
-use crate::attrd::place::{OURS, Place, REFERENCE, wait_for};
+use crate::attrd::node::{OURS, Place, REFERENCE, wait_for};
 
 const LINES: &[&str] = &[
     "attrd_updater -n foo -U 1",
