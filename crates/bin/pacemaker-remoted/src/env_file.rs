@@ -1,7 +1,7 @@
 //! The format of `pcmk-init.env`: lines of `NAME=value`, with optional quotes and comments.
 
-/// The assignments in a file, and the number of each line that is none. Lines may end with LF, CR
-/// or both.
+/// Yields each assignment of a file, or the line number if a line is invalid. Lines may end with
+/// LF, CR or both.
 pub(crate) fn parse(text: &str) -> impl Iterator<Item = Result<(&str, &str), usize>> {
     let lines = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r'));
     let lines = lines.map(str::trim_start).zip(1..);
@@ -40,9 +40,9 @@ mod tests {
     #[test]
     fn values_may_be_quoted_and_followed_by_a_comment() {
         let text = "A=1\n  B_2='x y' # note\nC=\"a\\\"b\"\nD=\nE=a\\ b\r\nF=a#b";
-        let wanted =
+        let expected =
             [("A", "1"), ("B_2", "x y"), ("C", "a\\\"b"), ("D", ""), ("E", "a\\ b"), ("F", "a#b")];
-        assert_eq!(parse(text).collect::<Vec<_>>(), wanted.map(Ok));
+        assert_eq!(parse(text).collect::<Vec<_>>(), expected.map(Ok));
     }
 
     #[test]

@@ -32,8 +32,8 @@ const FORWARDED: [Signal; 7] = [
     Signal::SIGTRAP,
 ];
 
-/// Acts as the init process if this is PID 1 or `PCMK_remote_pid1` asks for it, and returns the
-/// exit status. None: this process is to be the daemon.
+/// Acts as the init process if this is PID 1 or `PCMK_remote_pid1` requests it, and returns the
+/// exit status. Returns `None` if this process must run the daemon itself.
 pub(crate) fn run_if_required(environment: &Environment) -> Option<ExitCode> {
     let mode =
         if std::process::id() == 1 { Some("full") } else { environment.option("remote_pid1") };
@@ -46,8 +46,8 @@ pub(crate) fn run_if_required(environment: &Environment) -> Option<ExitCode> {
             Err(errno) => Err(errno.into()),
         },
     };
-    Some(result.unwrap_or_else(|why| {
-        eprintln!("{DAEMON}: cannot start the daemon: {why}");
+    Some(result.unwrap_or_else(|error| {
+        eprintln!("{DAEMON}: cannot start the daemon: {error}");
         ExitCode::FAILURE
     }))
 }
@@ -60,13 +60,13 @@ fn replace_process() -> io::Result<Infallible> {
 fn daemon_command() -> io::Result<Command> {
     let mut arguments = std::env::args_os();
     let name = arguments.next();
-    // Without /proc, the program is found as it was the first time.
-    let program = std::env::current_exe().or_else(|why| name.map(Into::into).ok_or(why))?;
+    // Without /proc, fall back to the name under which this process was started.
+    let program = std::env::current_exe().or_else(|error| name.map(Into::into).ok_or(error))?;
     let mut command = Command::new(program);
     command.args(arguments);
-    let file = std::fs::read(ENV_FILE).unwrap_or_else(|why| {
-        if why.kind() != io::ErrorKind::NotFound {
-            eprintln!("{DAEMON}: ignoring {ENV_FILE}: {why}");
+    let file = std::fs::read(ENV_FILE).unwrap_or_else(|error| {
+        if error.kind() != io::ErrorKind::NotFound {
+            eprintln!("{DAEMON}: ignoring {ENV_FILE}: {error}");
         }
         Vec::new()
     });

@@ -22,8 +22,8 @@ use settings::SchemaDirectory;
 
 const DAEMON: &str = "pacemaker-remoted";
 
-/// The `crm_exit_t` with which the daemon stays down.
-const FATAL: u8 = 100;
+/// The exit status of a startup that would fail again, so that the daemon is not restarted.
+const EXIT_FATAL: u8 = 100;
 
 const PROGRAM: Program = Program {
     name: DAEMON,
@@ -38,33 +38,33 @@ const PROGRAM: Program = Program {
 };
 
 fn main() -> ExitCode {
-    PROGRAM.run(std::env::args_os(), |given| {
+    PROGRAM.run(std::env::args_os(), |args| {
         let environment = Environment::of_process();
-        init::run_if_required(&environment).unwrap_or_else(|| serve(given, environment))
+        init::run_if_required(&environment).unwrap_or_else(|| serve(args, environment))
     })
 }
 
-fn serve(given: &Arguments, environment: Environment) -> ExitCode {
+fn serve(args: &Arguments, environment: Environment) -> ExitCode {
     // This comes before the daemon's umask is set, because all tools need to read the directory.
     let schemas = SchemaDirectory::prepare(&environment);
-    let mut started = pcmk_daemon::start(Role::Remoted, &environment, &given.logs);
+    let mut started = pcmk_daemon::start(Role::Remoted, &environment, &args.logs);
     let user = match pcmk_daemon::executor::prepare(&mut started) {
         Ok(user) => user,
         Err(status) => return status,
     };
     let Started { config: mut process, mut warnings } = started;
-    if let Err(why) = services::add(&mut process) {
-        return pcmk_daemon::executor::cannot_serve(&process, &why);
+    if let Err(error) = services::add(&mut process) {
+        return pcmk_daemon::executor::cannot_serve(&process, &error.to_string());
     }
-    let port = match settings::port(given, &environment, &mut warnings) {
+    let port = match settings::port(args, &environment, &mut warnings) {
         Ok(port) => port,
-        Err(why) => {
-            host::say_once(&process, "main", &[(Level::Error, &why.to_string())]);
-            return ExitCode::from(FATAL);
+        Err(error) => {
+            host::say_once(&process, "main", &[(Level::Error, &error.to_string())]);
+            return ExitCode::from(EXIT_FATAL);
         }
     };
     warnings.extend(pcmk_daemon::ignored_settings(&environment));
-    let schemas = schemas.map_err(|why| warnings.push(why.to_string())).ok();
+    let schemas = schemas.map_err(|error| warnings.push(error.to_string())).ok();
     let (directory, newest_schema) = schemas.map(|found| (found.path, found.newest)).unzip();
     process.state_folder = directory;
     // A second SIGTERM must not end the daemon while the cluster is stopping its resources.

@@ -1,4 +1,5 @@
-//! The IPC services that have the names of the cluster's daemons.
+//! The IPC services through which local clients reach the cluster's daemons, under those daemons'
+//! names.
 
 use execd::remoted::{PROXIED_SERVICES, PROXY_GATE, SBD_SERVICE};
 use host::Service;
@@ -6,7 +7,10 @@ use qb_ipc::{Peer, Refusal, Rule, UidGidTable};
 use sansio::edge::{Level, Who};
 
 /// Adds the proxied services, and the one for sbd.
-pub(crate) fn add(process: &mut host::Config) -> Result<(), String> {
+///
+/// # Errors
+/// The cluster user cannot be looked up.
+pub(crate) fn add(process: &mut host::Config) -> Result<(), Box<dyn std::error::Error>> {
     for (name, _) in PROXIED_SERVICES {
         let (config, rule) = pcmk_client::ipc::service(name)?;
         let rule = while_connected(name, rule, process.allowed.clone());

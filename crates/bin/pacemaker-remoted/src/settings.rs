@@ -1,7 +1,7 @@
 //! The settings that only this daemon has.
 
 use std::path::{Path, PathBuf};
-use std::{fmt, fs, io};
+use std::{fs, io};
 
 use pcmk_daemon::{Arguments, Environment};
 
@@ -13,25 +13,20 @@ pub(crate) fn value<'a>(environment: &'a Environment, name: &str) -> Option<&'a 
     environment.option(name).filter(|value| !value.is_empty())
 }
 
-/// A value of `--port` that is not a port.
-#[derive(Debug, PartialEq, Eq)]
+/// A value of `--port` that is not a valid port number.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("Cannot listen on port '{0}': set --port to a number from 1 to 65535")]
 pub(crate) struct InvalidPort(String);
-
-impl fmt::Display for InvalidPort {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let remedy = "set --port to a number from 1 to 65535";
-        write!(f, "Cannot listen on port '{}': {remedy}", self.0)
-    }
-}
 
 /// The port to listen on. The command line overrides the environment.
 pub(crate) fn port(
-    given: &Arguments,
+    args: &Arguments,
     environment: &Environment,
     warnings: &mut Vec<String>,
 ) -> Result<u16, InvalidPort> {
-    let Some(text) = given.value("port").map(|text| text.to_string_lossy()) else {
-        let configured = environment.remote_port().map_err(|why| warnings.push(why.to_string()));
+    let Some(text) = args.value("port").map(|text| text.to_string_lossy()) else {
+        let configured =
+            environment.remote_port().map_err(|error| warnings.push(error.to_string()));
         return Ok(configured.ok().flatten().unwrap_or(execd::remoted::DEFAULT_PORT));
     };
     text.parse().ok().filter(|port| *port > 0).ok_or_else(|| InvalidPort(text.into()))
@@ -44,27 +39,20 @@ pub(crate) struct SchemaDirectory {
     pub(crate) newest: String,
 }
 
-/// Why no schemas are fetched.
-#[derive(Debug)]
-pub(crate) enum SchemaDirectoryError {
-    NoneInstalled(PathBuf),
-    SameAsInstalled(PathBuf),
-    Unusable(PathBuf, io::Error),
-}
+const NOT_FETCHING: &str = "Not fetching newer schemas from the cluster";
 
-impl fmt::Display for SchemaDirectoryError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Not fetching newer schemas from the cluster: ")?;
-        match self {
-            Self::NoneInstalled(path) => write!(f, "none are installed in {}", path.display()),
-            Self::SameAsInstalled(path) => write!(
-                f,
-                "they would replace those installed in {}; change PCMK_remote_schema_directory",
-                path.display()
-            ),
-            Self::Unusable(path, why) => write!(f, "cannot create {}: {why}", path.display()),
-        }
-    }
+/// Why no schemas are fetched.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SchemaDirectoryError {
+    #[error("{NOT_FETCHING}: none are installed in {0}")]
+    NoneInstalled(PathBuf),
+    #[error(
+        "{NOT_FETCHING}: they would replace those installed in {0}; change \
+         PCMK_remote_schema_directory"
+    )]
+    SameAsInstalled(PathBuf),
+    #[error("{NOT_FETCHING}: cannot create {0}: {1}")]
+    Unusable(PathBuf, io::Error),
 }
 
 impl SchemaDirectory {
@@ -78,7 +66,7 @@ impl SchemaDirectory {
         let path = path_of("remote_schema_directory", FETCHED_SCHEMAS);
         let path = pcmk_daemon::executor::make_directory(&path)
             .and_then(|()| path.canonicalize())
-            .map_err(|why| SchemaDirectoryError::Unusable(path, why))?;
+            .map_err(|error| SchemaDirectoryError::Unusable(path, error))?;
         if installed.canonicalize().is_ok_and(|installed| installed == path) {
             return Err(SchemaDirectoryError::SameAsInstalled(path));
         }
@@ -105,11 +93,11 @@ mod tests {
     use super::*;
 
     fn port_of(line: &str, variable: &str) -> Result<(u16, usize), InvalidPort> {
-        let Ok(Request::Serve(given)) = crate::PROGRAM.parse(line.split(' ')) else {
+        let Ok(Request::Serve(args)) = crate::PROGRAM.parse(line.split(' ')) else {
             panic!("the daemon does not run")
         };
         let mut warnings = Vec::new();
-        let port = port(&given, &Environment::of(&[("PCMK_remote_port", variable)]), &mut warnings);
+        let port = port(&args, &Environment::of(&[("PCMK_remote_port", variable)]), &mut warnings);
         port.map(|port| (port, warnings.len()))
     }
 

@@ -1,4 +1,4 @@
-//! The program; what it does is in the library beside it.
+//! `pacemaker-fenced`. Its code is in this package's library.
 
 use std::process::ExitCode;
 

@@ -4,7 +4,6 @@ use cli_help::Opt;
 use pcmk_daemon::{Arguments, LOGFILE_OPTION, Program, Word};
 use pcmk_types::options::Daemon;
 
-/// The daemon's options and commands.
 pub(crate) const PROGRAM: Program = Program {
     name: crate::fenced::DAEMON,
     purpose: "The fencer runs fence agents and reports the results to the cluster.",
@@ -21,16 +20,16 @@ pub(crate) const PROGRAM: Program = Program {
     single_word: false,
 };
 
-/// How to run.
+/// The options that select what the fencer connects to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Run {
+pub(crate) struct RunOptions {
     pub(crate) stand_alone: bool,
     pub(crate) without_cib: bool,
 }
 
-impl Run {
-    pub(crate) fn new(given: &Arguments) -> Self {
-        Self { stand_alone: given.has("stand-alone"), without_cib: given.has("stand-alone-w-cpg") }
+impl RunOptions {
+    pub(crate) fn new(args: &Arguments) -> Self {
+        Self { stand_alone: args.has("stand-alone"), without_cib: args.has("stand-alone-w-cpg") }
     }
 }
 
@@ -45,8 +44,8 @@ mod tests {
     }
 
     fn served(line: &str) -> Arguments {
-        let Some(Request::Serve(given)) = parsed(line) else { panic!("{line}: does not run") };
-        given
+        let Some(Request::Serve(args)) = parsed(line) else { panic!("{line}: does not run") };
+        args
     }
 
     #[test]
@@ -54,7 +53,11 @@ mod tests {
         for (line, stand_alone, without_cib) in
             [("", false, false), ("-s", true, false), ("--stand-alone-w-cpg", false, true)]
         {
-            assert_eq!(Run::new(&served(line)), Run { stand_alone, without_cib }, "{line}");
+            assert_eq!(
+                RunOptions::new(&served(line)),
+                RunOptions { stand_alone, without_cib },
+                "{line}"
+            );
         }
         let logs = served("-s -VV -l /a").logs;
         assert_eq!((logs.verbosity, logs.log_files), (2, vec!["/a".to_owned()]));

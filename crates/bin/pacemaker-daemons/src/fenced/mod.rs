@@ -1,8 +1,7 @@
-//! pacemaker-fenced: opens the fencer's socket, finds out what agents are to inherit, and
-//! lets the driver run the core of the crate `fencer`.
+//! `pacemaker-fenced`: runs the fencer of the `fenced` crate.
 //!
-//! Command line, exit status, environment and log lines are those of Pacemaker's fencer,
-//! where tools, agents and administrators depend on them.
+//! Its command line, exit statuses, files, environment and log messages match upstream's wherever
+//! tools, agents or administrators depend on them.
 
 mod arguments;
 
@@ -11,59 +10,45 @@ use std::io::Read;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use arguments::Run;
+use arguments::RunOptions;
 use fenced::Fencer;
 use fenced::engine::Settings;
+use host::Made;
 use host::privileges::Role;
-use host::{Made, Service};
 use messaging::cluster::Kind;
-use pcmk_client::ipc::ClusterUser;
+use messaging::cpg;
 use pcmk_daemon::{Arguments, Environment, Machine, Started};
-use sansio::edge::Level;
+use pcmk_proto::fencer::SERVICE;
 use supervisor::PanicAction;
+
+use crate::startup;
 
 const DAEMON: &str = "pacemaker-fenced";
 
-/// `crm_exit_t` of what happens before there is a core.
-mod exit {
-    pub(crate) const FATAL: u8 = 100;
-}
-
-/// The program: the status that it ends with.
+/// Runs the daemon and returns its exit status.
 pub fn main() -> ExitCode {
     arguments::PROGRAM.run(std::env::args_os(), serve)
 }
 
-fn serve(given: &Arguments) -> ExitCode {
+fn serve(args: &Arguments) -> ExitCode {
     let environment = Environment::of_process();
-    let run = Run::new(given);
+    let run = RunOptions::new(args);
     let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Fenced, &environment, &given.logs);
-    process.recorder = pcmk_daemon::recorder();
+        pcmk_daemon::start(Role::Fenced, &environment, &args.logs);
     process.state_folder = Some("/var/lib/pacemaker".into());
-    if pcmk_client::ipc::Client::connect(pcmk_proto::fencer::SERVICE).is_ok() {
-        let why = format!("{DAEMON} is already active, aborting startup");
-        host::say_once(&process, "main", &[(Level::Error, &why)]);
-        return ExitCode::SUCCESS;
-    }
-    let made = pcmk_client::ipc::service(pcmk_proto::fencer::SERVICE)
-        .and_then(|(service, rule)| Ok((service, rule, ClusterUser::find()?, seed()?)));
-    let (user, seed) = match made {
-        Ok((config, rule, user, seed)) => {
-            process.services.push(Service { config, rule, waits_for_ready: true });
-            (user, seed)
-        }
-        Err(why) => {
-            let why = format!("Failed to create IPC server: {why}: shutting down and staying down");
-            host::say_once(&process, "main", &[(Level::Error, &why)]);
-            return ExitCode::from(exit::FATAL);
+    let user = match startup::prepare_clustered(&mut process, DAEMON, SERVICE) {
+        Ok(user) => user,
+        Err(status) => return status,
+    };
+    let seed = match random_seed() {
+        Ok(seed) => seed,
+        Err(error) => {
+            return startup::cannot_serve(&process, &format!("cannot read /dev/urandom: {error}"));
         }
     };
-    process.exits.cannot_start = exit::FATAL;
-    process.connect = pcmk_client::ipc::connect_options(user);
     let panic_action = PanicAction::parse(environment.option("panic_action"));
     let config = fenced::Config {
-        cluster: (!run.stand_alone).then(|| cluster(run)),
+        cluster: (!run.stand_alone).then(|| cpg_config(run)),
         with_cib: !run.stand_alone && !run.without_cib,
         codec: pcmk_client::ipc::codec(),
         cluster_uid: Some(user.uid),
@@ -71,7 +56,7 @@ fn serve(given: &Arguments) -> ExitCode {
             own: String::new(),
             pid: std::process::id(),
             alone: run.stand_alone,
-            environment: inherited(),
+            environment: agent_environment(),
             seed,
             matches: pcmk_daemon::patterns::matches,
             sbd_timeout_ms: pcmk_daemon::sbd::configured_timeout_ms(),
@@ -80,10 +65,7 @@ fn serve(given: &Arguments) -> ExitCode {
         flush: panic_action.flush,
     };
     host::run(process, move |now, _| {
-        for warning in warnings {
-            host::log::say("main", Level::Warning, &warning);
-        }
-        host::log::say("main", Level::Notice, "Starting Pacemaker fencer");
+        startup::log_start(&warnings, "fencer");
         let setup = config.encode();
         let core = Fencer::new(now, config, Arc::new(Machine::default()));
         let core = core.with_patterns(&system_libs::regex::Extended);
@@ -95,33 +77,19 @@ fn serve(given: &Arguments) -> ExitCode {
 ///
 /// The fence agents' library looks for `PCMK_service=pacemaker-fenced`. It then turns off its own
 /// login, shell and power timeouts, so that only the cluster's timeout applies.
-fn inherited() -> Vec<(String, String)> {
-    let texts = std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    let kept = texts.filter(|(name, _)| !matches!(name.as_str(), "NOTIFY_SOCKET" | "PCMK_service"));
+fn agent_environment() -> Vec<(String, String)> {
+    let kept = startup::child_environment().into_iter().filter(|(name, _)| name != "PCMK_service");
     kept.chain([("PCMK_service".to_owned(), DAEMON.to_owned())]).collect()
 }
 
-/// Ids of operations must differ on all nodes, and in all lives.
-fn seed() -> Result<u64, String> {
+/// Reads a random seed. The IDs of fencing operations must be unique across all nodes and restarts.
+fn random_seed() -> std::io::Result<u64> {
     let mut random = [0; 8];
-    File::open("/dev/urandom")
-        .and_then(|mut source| source.read_exact(&mut random))
-        .map_err(|why| format!("cannot read /dev/urandom: {why}"))?;
+    File::open("/dev/urandom")?.read_exact(&mut random)?;
     Ok(u64::from_le_bytes(random))
 }
 
-fn cluster(run: Run) -> messaging::cpg::Config {
-    let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
-    messaging::cpg::Config {
-        kind: Some(Kind::STONITH_NG),
-        pid: std::process::id(),
-        host_name,
-        // Only watchdog fencing needs quorum, and only the CIB can enable it.
-        quorum: !run.without_cib,
-        watch: false,
-        admit_gid: None,
-        reaping: true,
-        first_conn: 1,
-    }
+fn cpg_config(run: RunOptions) -> cpg::Config {
+    // Only watchdog fencing needs quorum, and only the CIB can enable it.
+    cpg::Config { quorum: !run.without_cib, ..startup::cpg_config(Kind::STONITH_NG) }
 }

@@ -6,7 +6,6 @@ use pcmk_daemon::{LOGFILE_OPTION, Program};
 /// The long name of `-s`.
 pub(crate) const STAND_ALONE: &str = "stand-alone";
 
-/// The daemon's options.
 pub(crate) const PROGRAM: Program = Program {
     name: crate::DAEMON,
     purpose: "The attribute manager shares transient node attributes among the nodes and\n\
@@ -29,11 +28,11 @@ mod tests {
     fn options_are_those_of_the_reference() {
         let parsed = |line: &str| PROGRAM.parse(line.split(' ')).ok();
         assert_eq!(parsed("attrd"), Some(Request::Serve(Arguments::default())));
-        let Some(Request::Serve(given)) = parsed("attrd -sVV -l /a --logfile=/b") else {
+        let Some(Request::Serve(args)) = parsed("attrd -sVV -l /a --logfile=/b") else {
             panic!("the daemon does not run")
         };
-        assert_eq!((given.has(STAND_ALONE), given.logs.verbosity), (true, 2));
-        assert_eq!(given.logs.log_files, ["/a", "/b"]);
+        assert_eq!((args.has(STAND_ALONE), args.logs.verbosity), (true, 2));
+        assert_eq!(args.logs.log_files, ["/a", "/b"]);
         assert_eq!(parsed("attrd -$"), Some(Request::Print(pcmk_daemon::version(), None)));
         assert_eq!(parsed("attrd --help"), Some(Request::Print(PROGRAM.help(), None)));
         assert!(parsed("attrd metadata").is_none() && parsed("attrd --bogus").is_none());

@@ -1,28 +1,27 @@
-//! pacemaker-controld: opens the controller's socket and lets the driver run the core
-//! of the crate `controller`.
+//! `pacemaker-controld`: runs the controller of the `controld` crate.
 //!
-//! Command line, exit status, environment and log lines are those of Pacemaker's
-//! controller, where tools and administrators depend on them.
+//! Its command line, exit statuses, files, environment and log messages match upstream's wherever
+//! tools, agents or administrators depend on them.
 
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
 use controld::{Config, Controller};
+use host::Made;
 use host::privileges::Role;
-use host::{Made, Service};
 use messaging::cluster::Kind;
+use messaging::cpg;
+use pacemaker_daemons::startup;
 use pcmk_client::ipc::ClusterUser;
 use pcmk_daemon::{Arguments, Environment, Machine, OUTPUT_OPTIONS, Program, Started, Word};
-use pcmk_types::FeatureSet;
 use pcmk_types::options::Daemon;
 use sansio::Now;
 use sansio::edge::Level;
 
 const DAEMON: &str = "pacemaker-controld";
 
-/// `crm_exit_t` of a start that failed and would fail again.
-const FATAL: u8 = 100;
+const UUID_FILE: &str = "/proc/sys/kernel/random/uuid";
 
 const PROGRAM: Program = Program {
     name: DAEMON,
@@ -52,39 +51,22 @@ fn crm_version() -> String {
     format!("CRM Version: 2.1.9 (systole {})\n", env!("CARGO_PKG_VERSION"))
 }
 
-fn serve(given: &Arguments) -> ExitCode {
+fn serve(args: &Arguments) -> ExitCode {
     let environment = Environment::of_process();
     let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Controld, &environment, &given.logs);
-    process.recorder = pcmk_daemon::recorder();
-    process.exits.cannot_start = FATAL;
-    if pcmk_client::ipc::Client::connect(controld::SERVICE).is_ok() {
-        let why = format!("{DAEMON} is already active, aborting startup");
-        host::say_once(&process, "main", &[(Level::Error, &why)]);
-        return ExitCode::SUCCESS;
-    }
-    let user = match (pcmk_client::ipc::service(controld::SERVICE), ClusterUser::find()) {
-        (Ok((config, rule)), Ok(user)) => {
-            process.services.push(Service { config, rule, waits_for_ready: true });
-            user
-        }
-        (Err(why), _) | (_, Err(why)) => {
-            let why = format!("Failed to create IPC server: {why}: shutting down and staying down");
-            host::say_once(&process, "main", &[(Level::Error, &why)]);
-            return ExitCode::from(FATAL);
-        }
+        pcmk_daemon::start(Role::Controld, &environment, &args.logs);
+    let user = match startup::prepare_clustered(&mut process, DAEMON, controld::SERVICE) {
+        Ok(user) => user,
+        Err(status) => return status,
     };
-    // Without it only the wreck of a lost scheduler is not kept.
-    let folder = std::path::Path::new(controld::FOLDER);
-    process.state_folder = folder.is_dir().then(|| folder.to_owned());
-    process.connect = pcmk_client::ipc::connect_options(user);
+    // The controller needs this directory only to save the CIB after a scheduler crash.
+    let directory = std::path::Path::new(controld::FOLDER);
+    process.state_folder = directory.is_dir().then(|| directory.to_owned());
     host::run(process, move |now, _| {
-        for warning in warnings {
-            host::log::say("main", Level::Warning, &warning);
-        }
-        host::log::say("main", Level::Notice, "Starting Pacemaker controller");
-        let config = core_config(now, &environment, user)?;
-        let inherited = agent_environment();
+        startup::log_start(&warnings, "controller");
+        let uuid = random_uuid().map_err(|error| format!("cannot read {UUID_FILE}: {error}"))?;
+        let config = core_config(now, &environment, user, uuid);
+        let inherited = startup::child_environment();
         let setup = config.encode(&inherited);
         let machine = Arc::new(ControllerMachine(Machine::default(), remote_port(&environment)));
         let core = Controller::new(config, machine, Arc::new(Machine::default()))
@@ -93,38 +75,18 @@ fn serve(given: &Arguments) -> ExitCode {
     })
 }
 
-fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> Result<Config, String> {
-    let feature_limit = pcmk_daemon::feature_limit()
-        .map_or(FeatureSet::HIGHEST, |limit| FeatureSet::parse(&limit).min(FeatureSet::HIGHEST));
-    let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
-    Ok(Config {
-        cluster: messaging::cpg::Config {
-            kind: Some(Kind::CRMD),
-            pid: std::process::id(),
-            host_name,
-            quorum: true,
-            watch: false,
-            admit_gid: None,
-            reaping: false,
-            first_conn: 1,
-        },
+fn core_config(now: Now, environment: &Environment, user: ClusterUser, uuid: String) -> Config {
+    Config {
+        cluster: cpg::Config { quorum: true, reaping: false, ..startup::cpg_config(Kind::CRMD) },
         codec: pcmk_client::ipc::codec(),
         cluster_uid: Some(user.uid),
         seed: pcmk_daemon::seed(now),
-        uuid: uuid()?,
-        feature_limit,
+        uuid,
+        feature_limit: startup::feature_limit(),
         sbd_timeout: pcmk_daemon::sbd::watchdog_timeout(),
         start_state: environment.option("node_start_state").map(str::to_owned),
         action_limit: action_limit(environment),
-    })
-}
-
-/// This process's environment, without the service manager's socket.
-fn agent_environment() -> Vec<(String, String)> {
-    std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-        .filter(|(name, _)| name != "NOTIFY_SOCKET")
-        .collect()
+    }
 }
 
 fn action_limit(environment: &Environment) -> Option<u32> {
@@ -138,15 +100,13 @@ fn action_limit(environment: &Environment) -> Option<u32> {
 }
 
 fn remote_port(environment: &Environment) -> u16 {
-    let warn = |why| host::log::say("main", Level::Warning, &format!("{why}"));
+    let warn = |error| host::log::say("main", Level::Warning, &format!("{error}"));
     environment.remote_port().map_err(warn).ok().flatten().unwrap_or(controld::REMOTE_PORT)
 }
 
-/// A UUID that nobody else has, from the kernel.
-fn uuid() -> Result<String, String> {
-    let file = "/proc/sys/kernel/random/uuid";
-    let text = std::fs::read_to_string(file).map_err(|why| format!("cannot read {file}: {why}"))?;
-    Ok(text.trim().to_owned())
+/// A random UUID from the kernel.
+fn random_uuid() -> std::io::Result<String> {
+    Ok(std::fs::read_to_string(UUID_FILE)?.trim().to_owned())
 }
 
 /// Presents the daemons' common [`Machine`] and `PCMK_remote_port` to the controller.

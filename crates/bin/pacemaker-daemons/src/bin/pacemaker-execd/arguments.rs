@@ -2,7 +2,6 @@
 
 use pcmk_daemon::{LOGFILE_OPTION, Program};
 
-/// The daemon's options.
 pub(crate) const PROGRAM: Program = Program {
     name: crate::DAEMON,
     purpose: "The executor runs resource agents and alert agents on this node.",
@@ -21,11 +20,11 @@ mod tests {
     fn options_are_those_of_the_reference() {
         let parsed = |line: &str| PROGRAM.parse(line.split(' ')).ok();
         assert_eq!(parsed("execd"), Some(Request::Serve(Arguments::default())));
-        let Some(Request::Serve(given)) = parsed("execd -VV -l /a --logfile=/b") else {
+        let Some(Request::Serve(args)) = parsed("execd -VV -l /a --logfile=/b") else {
             panic!("the daemon does not run")
         };
-        assert_eq!(given.logs.verbosity, 2);
-        assert_eq!(given.logs.log_files, ["/a", "/b"]);
+        assert_eq!(args.logs.verbosity, 2);
+        assert_eq!(args.logs.log_files, ["/a", "/b"]);
         assert_eq!(parsed("execd -?"), Some(Request::Print(PROGRAM.help(), None)));
         assert_eq!(parsed("execd --version"), Some(Request::Print(pcmk_daemon::version(), None)));
         assert!(parsed("execd --bogus").is_none() && parsed("execd file").is_none());

@@ -1,9 +1,8 @@
-//! pacemaker-execd: opens the executor's socket, finds out what agents are to
-//! inherit, and lets the driver run the core of the crate `executor`.
+//! `pacemaker-execd`: runs the executor of the `execd` crate. Before it serves any client, it kills
+//! the agents that a previous, killed executor has left running.
 //!
-//! Command line, exit status, environment and log lines are those of Pacemaker's
-//! executor, where tools, agents and administrators depend on them. What a life
-//! that was killed left running is ended before anybody is served.
+//! Its command line, exit statuses, files, environment and log messages match upstream's wherever
+//! tools, agents or administrators depend on them.
 
 mod arguments;
 
@@ -12,8 +11,8 @@ use std::process::ExitCode;
 use execd::Executor;
 use host::Made;
 use host::privileges::Role;
+use pacemaker_daemons::startup;
 use pcmk_daemon::{Arguments, Environment, Started};
-use sansio::edge::Level;
 
 const DAEMON: &str = "pacemaker-execd";
 
@@ -21,19 +20,16 @@ fn main() -> ExitCode {
     arguments::PROGRAM.run(std::env::args_os(), serve)
 }
 
-fn serve(given: &Arguments) -> ExitCode {
+fn serve(args: &Arguments) -> ExitCode {
     let environment = Environment::of_process();
-    let mut started = pcmk_daemon::start(Role::Execd, &environment, &given.logs);
+    let mut started = pcmk_daemon::start(Role::Execd, &environment, &args.logs);
     let user = match pcmk_daemon::executor::prepare(&mut started) {
         Ok(user) => user,
         Err(status) => return status,
     };
     let Started { config: process, warnings } = started;
     host::run(process, move |now, _| {
-        for warning in warnings {
-            host::log::say("main", Level::Warning, &warning);
-        }
-        host::log::say("main", Level::Notice, "Starting Pacemaker local executor");
+        startup::log_start(&warnings, "local executor");
         let config = pcmk_daemon::executor::core_config(now, &environment, user, DAEMON);
         Ok(Made { setup: config.encode(), core: Executor::new(now, config) })
     })

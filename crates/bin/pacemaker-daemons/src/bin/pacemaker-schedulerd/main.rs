@@ -1,26 +1,25 @@
-//! pacemaker-schedulerd: opens the scheduler's socket and lets the driver run the core of
-//! the crate `schedulerd`.
+//! `pacemaker-schedulerd`: runs the scheduler of the `schedulerd` crate.
 //!
-//! Command line, exit status, files, environment and log lines are those of Pacemaker's
-//! scheduler, where tools and administrators depend on them.
+//! Its command line, exit statuses, files, environment and log messages match upstream's wherever
+//! tools, agents or administrators depend on them.
 
+use std::error::Error;
+use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::ExitCode;
 
 use host::privileges::Role;
 use host::{Made, Service};
-use pcmk_client::ipc::ClusterUser;
+use pacemaker_daemons::startup::{self, EXIT_FATAL};
+use pcmk_client::ipc::{CLUSTER_GROUP, CLUSTER_USER, ClusterUser};
 use pcmk_daemon::{Arguments, Environment, OUTPUT_OPTIONS, Program, Started, Word};
 use pcmk_types::options::Daemon;
 use sansio::Now;
-use sansio::edge::{Level, User};
+use sansio::edge::User;
 use schedulerd::Schedulerd;
 
 const DAEMON: &str = "pacemaker-schedulerd";
-
-/// `crm_exit_t` of a start that failed and would fail again.
-const FATAL: u8 = 100;
 
 const PROGRAM: Program = Program {
     name: DAEMON,
@@ -35,63 +34,68 @@ const PROGRAM: Program = Program {
     single_word: true,
 };
 
+#[derive(Debug, thiserror::Error)]
+enum StartupError {
+    #[error("{0}")]
+    NoClusterUser(Box<dyn Error>),
+    #[error("Terminating due to bad permissions on {path}: {0}", path = schedulerd::FOLDER)]
+    InputDirectory(DirectoryError),
+    #[error("Failed to create pacemaker-schedulerd server: {0}: exiting and inhibiting respawn")]
+    IpcServer(Box<dyn Error>),
+}
+
+/// Why the cluster user cannot create files in a directory.
+#[derive(Debug, thiserror::Error)]
+enum DirectoryError {
+    #[error(transparent)]
+    Inaccessible(#[from] io::Error),
+    #[error("it is not a directory")]
+    NotADirectory,
+    #[error("it must be owned and writable by user {CLUSTER_USER} or group {CLUSTER_GROUP}")]
+    NotWritable,
+}
+
 fn main() -> ExitCode {
     PROGRAM.run(std::env::args_os(), serve)
 }
 
-fn serve(given: &Arguments) -> ExitCode {
+fn serve(args: &Arguments) -> ExitCode {
     let environment = Environment::of_process();
     let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Schedulerd, &environment, &given.logs);
+        pcmk_daemon::start(Role::Schedulerd, &environment, &args.logs);
     process.state_folder = Some(schedulerd::FOLDER.into());
     process.recorder = pcmk_daemon::recorder();
-    process.exits.cannot_start = FATAL;
+    process.exits.cannot_start = EXIT_FATAL;
     let user = match prepare(&mut process) {
         Ok(user) => user,
-        Err(why) => {
-            host::say_once(&process, "main", &[(Level::Error, &why)]);
-            return ExitCode::from(FATAL);
-        }
+        Err(error) => return startup::fail(&process, &error),
     };
     host::run(process, move |now, _| {
-        for warning in warnings {
-            host::log::say("main", Level::Warning, &warning);
-        }
-        host::log::say("main", Level::Notice, "Starting Pacemaker scheduler");
+        startup::log_start(&warnings, "scheduler");
         let config = core_config(now, user);
         let core = Schedulerd::new(config, &system_libs::regex::Extended);
         Ok(Made { core, setup: config.encode() })
     })
 }
 
-/// Looks whether inputs can be kept, and opens the socket.
-fn prepare(process: &mut host::Config) -> Result<ClusterUser, String> {
-    let user = ClusterUser::find()?;
-    can_write(Path::new(schedulerd::FOLDER), user).map_err(|why| {
-        format!("Terminating due to bad permissions on {}: {why}", schedulerd::FOLDER)
-    })?;
-    let (config, rule) = pcmk_client::ipc::service(schedulerd::SERVICE).map_err(|why| {
-        format!(
-            "Failed to create pacemaker-schedulerd server: {why}: exiting and inhibiting respawn"
-        )
-    })?;
+/// Checks that scheduler inputs can be saved, and adds the IPC service.
+fn prepare(process: &mut host::Config) -> Result<ClusterUser, StartupError> {
+    let user = ClusterUser::find().map_err(|error| StartupError::NoClusterUser(error.into()))?;
+    check_writable(Path::new(schedulerd::FOLDER), user).map_err(StartupError::InputDirectory)?;
+    let (config, rule) = pcmk_client::ipc::service(schedulerd::SERVICE)
+        .map_err(|error| StartupError::IpcServer(error.into()))?;
     process.services.push(Service { config, rule, waits_for_ready: true });
     Ok(user)
 }
 
-/// Whether the cluster's user may make files in a folder.
-fn can_write(folder: &Path, user: ClusterUser) -> Result<(), String> {
-    let found = std::fs::metadata(folder).map_err(|why| why.to_string())?;
-    let by_user = found.uid() == user.uid && found.mode() & 0o300 == 0o300;
-    let by_group = found.gid() == user.gid && found.mode() & 0o030 == 0o030;
-    match (found.is_dir(), by_user || by_group) {
+fn check_writable(directory: &Path, user: ClusterUser) -> Result<(), DirectoryError> {
+    let metadata = std::fs::metadata(directory)?;
+    let by_user = metadata.uid() == user.uid && metadata.mode() & 0o300 == 0o300;
+    let by_group = metadata.gid() == user.gid && metadata.mode() & 0o030 == 0o030;
+    match (metadata.is_dir(), by_user || by_group) {
         (true, true) => Ok(()),
-        (false, _) => Err("it is not a directory".into()),
-        (true, false) => Err(format!(
-            "it must be owned and writable by user {} or group {}",
-            pcmk_client::ipc::CLUSTER_USER,
-            pcmk_client::ipc::CLUSTER_GROUP
-        )),
+        (false, _) => Err(DirectoryError::NotADirectory),
+        (true, false) => Err(DirectoryError::NotWritable),
     }
 }
 

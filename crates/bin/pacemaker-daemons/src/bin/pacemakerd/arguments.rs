@@ -28,7 +28,6 @@ const HELP_ALIASES: &[Opt] = &[
 
 const TABLES: &[&[Opt]] = &[OPTIONS, COMMON_OPTIONS, HELP_ALIASES];
 
-/// What `--help` prints.
 pub(crate) fn help() -> String {
     let options = cli_help::section("Options", &TABLES.concat());
     format!(
@@ -37,9 +36,9 @@ pub(crate) fn help() -> String {
     )
 }
 
-/// How to run.
+/// The options for running as a daemon.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Run {
+pub(crate) struct RunOptions {
     pub(crate) verbose: u32,
     pub(crate) standby: bool,
 }
@@ -53,33 +52,32 @@ pub(crate) enum Format {
     None,
 }
 
-/// Where what is printed goes, and how.
+/// The format and destination of `--version` and `--features`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Output {
+pub(crate) struct OutputOptions {
     pub(crate) format: Format,
-    /// To this file, not to standard output.
+    /// The output file, or `None` for stdout.
     pub(crate) file: Option<String>,
-    /// The command line, which XML repeats.
+    /// The command line, which the XML output repeats.
     pub(crate) request: String,
 }
 
-/// What to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
     Help,
-    Version(Output),
-    Features(Output),
+    Version(OutputOptions),
+    Features(OutputOptions),
     ShutDown,
-    Run(Run),
+    Run(RunOptions),
 }
 
-/// Reads the command line, the program's name first.
+/// Parses the command line, which starts with the program's name.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
     let words: Vec<OsString> = arguments.into_iter().collect();
     let request: Vec<_> = words.iter().map(|word| word.to_string_lossy()).collect();
-    let mut output = Output { request: request.join(" "), ..Output::default() };
+    let mut output = OutputOptions { request: request.join(" "), ..OutputOptions::default() };
     let mut reader = Reader::new(TABLES, words.iter().cloned());
-    let mut run = Run::default();
+    let mut run = RunOptions::default();
     let (mut features, mut version, mut shutdown) = (false, false, false);
     while let Some((opt, value)) = reader.next_option()? {
         match opt.long {
@@ -123,7 +121,7 @@ mod tests {
 
     #[test]
     fn options_are_those_of_the_reference() {
-        let run = |verbose, standby| Ok(Command::Run(Run { verbose, standby }));
+        let run = |verbose, standby| Ok(Command::Run(RunOptions { verbose, standby }));
         assert_eq!(parsed(""), run(0, false));
         assert_eq!(parsed("-f -p /run/x.pid -VV"), run(2, false));
         assert_eq!(parsed("--standby --pid-file=/x --foreground"), run(0, true));
@@ -131,7 +129,7 @@ mod tests {
         assert!(matches!(parsed("-$"), Ok(Command::Version(_))));
         assert_eq!(parsed("--help-all"), Ok(Command::Help));
         let request = "pacemakerd -F --output-as=xml --output-to=/x".to_owned();
-        let output = Output { format: Format::Xml, file: Some("/x".into()), request };
+        let output = OutputOptions { format: Format::Xml, file: Some("/x".into()), request };
         assert_eq!(parsed("-F --output-as=xml --output-to=/x"), Ok(Command::Features(output)));
         for line in ["--bogus", "word", "--output-as=html -F", "-p"] {
             assert!(parsed(line).is_err(), "{line}");

@@ -1,21 +1,20 @@
-//! What this build is and can do, as scripts ask for it.
+//! The output of `--version` and `--features`.
 
 use std::process::ExitCode;
 
 use ha_xml::{Document, EditError, Form};
 use pcmk_daemon::initial_feature_set;
 
-use crate::arguments::{Format, Output};
+use crate::arguments::{Format, OutputOptions};
 
-/// Of the XML of tools.
+/// The version of the schema for the XML output of tools.
 const API_VERSION: &str = "2.25";
-/// By their names in the reference.
+/// The build features, under upstream's names.
 const FEATURES: &[&str] = &["cibsecrets", "corosync-ge-2", "monotonic", "ncurses", "systemd"];
 
-const CANNOT_CREATE: u8 = 73;
+const EXIT_CANNOT_CREATE: u8 = 73;
 
-/// Prints what `--version` asks for.
-pub(crate) fn show_version(output: &Output) -> ExitCode {
+pub(crate) fn show_version(output: &OutputOptions) -> ExitCode {
     emit(output, &format!("Pacemaker {} ({})\n", initial_feature_set().release(), build()))
 }
 
@@ -23,8 +22,7 @@ fn build() -> String {
     format!("Systole {}", env!("CARGO_PKG_VERSION"))
 }
 
-/// Prints what `--features` asks for.
-pub(crate) fn show(output: &Output) -> ExitCode {
+pub(crate) fn show_features(output: &OutputOptions) -> ExitCode {
     match output.format {
         Format::Xml => emit(output, &xml(&output.request).unwrap_or_default()),
         Format::Text | Format::None => emit(output, &text()),
@@ -32,7 +30,7 @@ pub(crate) fn show(output: &Output) -> ExitCode {
 }
 
 /// With the format `none`, an output file is created but stays empty, as upstream's does.
-fn emit(output: &Output, text: &str) -> ExitCode {
+fn emit(output: &OutputOptions, text: &str) -> ExitCode {
     let text = if output.format == Format::None { "" } else { text };
     let Some(file) = &output.file else {
         print!("{text}");
@@ -40,9 +38,9 @@ fn emit(output: &Output, text: &str) -> ExitCode {
     };
     match std::fs::write(file, text) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("pacemakerd: cannot write {file}: {why}");
-            ExitCode::from(CANNOT_CREATE)
+        Err(error) => {
+            eprintln!("pacemakerd: cannot write {file}: {error}");
+            ExitCode::from(EXIT_CANNOT_CREATE)
         }
     }
 }
@@ -55,19 +53,19 @@ fn text() -> String {
 }
 
 fn xml(request: &str) -> Result<String, EditError> {
-    // Whoever calls chooses the words of the request: they are escaped.
-    let mut head = Document::new("pacemaker-result")?;
-    let root = head.root().id();
-    head.set_attr(root, "api-version", API_VERSION)?;
-    head.set_attr(root, "request", request)?;
-    let head = head.to_text(Form::default());
-    let head = head.strip_suffix("/>").unwrap_or(&head);
+    // The request is arbitrary text from the command line, so it must be escaped.
+    let mut start_tag = Document::new("pacemaker-result")?;
+    let root = start_tag.root().id();
+    start_tag.set_attr(root, "api-version", API_VERSION)?;
+    start_tag.set_attr(root, "request", request)?;
+    let start_tag = start_tag.to_text(Form::default());
+    let start_tag = start_tag.strip_suffix("/>").unwrap_or(&start_tag);
     let line = |feature: &&str| format!("      <feature>{feature}</feature>\n");
     let features: String = FEATURES.iter().map(line).collect();
     let (build, feature_set) = (build(), initial_feature_set());
     let version = feature_set.release();
     Ok(format!(
-        "{head}>\n  <pacemakerd version=\"{version}\" build=\"{build}\" feature_set=\"{feature_set}\">\n    \
+        "{start_tag}>\n  <pacemakerd version=\"{version}\" build=\"{build}\" feature_set=\"{feature_set}\">\n    \
          <features>\n{features}    </features>\n  </pacemakerd>\n  \
          <status code=\"0\" message=\"OK\"/>\n</pacemaker-result>\n"
     ))

@@ -1,8 +1,8 @@
-//! pacemakerd: prepares the machine for Pacemaker's daemons and lets the driver run
-//! the core of the crate `supervisor`, which starts them and looks after them.
+//! `pacemakerd`: prepares the system for Pacemaker's daemons, and runs the core of the `supervisor`
+//! crate, which starts and monitors them.
 //!
-//! Command line, exit status, files, environment and log lines are those of
-//! Pacemaker's daemon, where tools, units and administrators depend on them.
+//! Its command line, exit statuses, files, environment and log messages match upstream's wherever
+//! tools, agents or administrators depend on them.
 
 mod arguments;
 mod features;
@@ -12,9 +12,11 @@ mod system;
 use std::path::Path;
 use std::process::ExitCode;
 
-use arguments::{Command, Run};
+use arguments::{Command, RunOptions};
 use host::privileges::Role;
 use host::{Made, Service};
+use pacemaker_daemons::startup::{self, EXIT_FATAL};
+use pcmk_client::ipc::ClusterUser;
 use pcmk_daemon::{Environment, Options, Started};
 use sansio::Now;
 use sansio::edge::{Account, Level};
@@ -22,18 +24,22 @@ use supervisor::{PanicAction, Supervisor};
 
 const DAEMON: &str = "pacemakerd";
 /// The directory of the other daemons, which is a setting of the build.
-const PROGRAMS: &str = match option_env!("SYSTOLE_DAEMON_DIR") {
+const DAEMON_DIR: &str = match option_env!("SYSTOLE_DAEMON_DIR") {
     Some(directory) => directory,
     None => "/usr/lib/pacemaker",
 };
-/// Names the folder of the flight recording; without it nothing is recorded.
+/// The variable that names the directory of the flight recordings. Without it, nothing is recorded.
 const RECORDING_VARIABLE: &str = "SYSTOLE_RECORDING";
 
-/// `crm_exit_t` of what happens before there is a core.
-mod exit {
-    pub(crate) const USAGE: u8 = 64;
-    pub(crate) const NO_USER: u8 = 67;
-    pub(crate) const FATAL: u8 = 100;
+const EXIT_USAGE: u8 = 64;
+const EXIT_NO_USER: u8 = 67;
+
+#[derive(Debug, thiserror::Error)]
+enum StartupError {
+    #[error("Aborting start-up because active Pacemaker instance found")]
+    AlreadyRunning,
+    #[error("Failed to create pacemakerd server: {0}")]
+    IpcServer(Box<dyn std::error::Error>),
 }
 
 fn main() -> ExitCode {
@@ -43,38 +49,38 @@ fn main() -> ExitCode {
             ExitCode::SUCCESS
         }
         Ok(Command::Version(output)) => features::show_version(&output),
-        Ok(Command::Features(output)) => features::show(&output),
+        Ok(Command::Features(output)) => features::show_features(&output),
         Ok(Command::ShutDown) => shutdown::shut_down(),
         Ok(Command::Run(run)) => serve(run),
-        Err(why) => {
-            eprintln!("{DAEMON}: {why}");
-            ExitCode::from(exit::USAGE)
+        Err(error) => {
+            eprintln!("{DAEMON}: {error}");
+            ExitCode::from(EXIT_USAGE)
         }
     }
 }
 
-fn serve(run: Run) -> ExitCode {
-    let user = match system::cluster_user() {
-        Ok(user) => user,
-        Err(why) => {
-            eprintln!("{DAEMON}: {why}, aborting Pacemaker startup");
-            return ExitCode::from(exit::NO_USER);
+fn serve(run: RunOptions) -> ExitCode {
+    let user = match ClusterUser::find() {
+        Ok(user) => system::account_of(user),
+        Err(error) => {
+            eprintln!("{DAEMON}: {error}, aborting Pacemaker startup");
+            return ExitCode::from(EXIT_NO_USER);
         }
     };
-    let mut troubles = system::folders(&user);
-    troubles.extend(system::allow_core_dumps());
-    if let Some(folder) = recordings() {
-        troubles.extend(system::folders_of_recordings(&folder, &user));
+    let mut errors = system::create_directories(&user);
+    errors.extend(system::allow_core_dumps().err());
+    if let Some(directory) = recording_dir() {
+        errors.extend(system::create_recording_directories(&directory, &user));
     }
+    let mut startup_warnings: Vec<String> = errors.iter().map(ToString::to_string).collect();
     let environment = Environment::of_process();
     let options = Options { verbosity: run.verbose, log_files: Vec::new() };
     let Started { config: mut process, warnings } =
         pcmk_daemon::start(Role::Pacemakerd, &environment, &options);
-    troubles.extend(warnings);
-    troubles.extend(pcmk_daemon::ignored_settings(&environment));
-    if let Err(why) = prepare(&mut process) {
-        host::say_once(&process, "main", &[(Level::Error, &why)]);
-        return ExitCode::from(exit::FATAL);
+    startup_warnings.extend(warnings);
+    startup_warnings.extend(pcmk_daemon::ignored_settings(&environment));
+    if let Err(error) = prepare(&mut process) {
+        return startup::fail(&process, &error);
     }
     let detail_log = process.logs.iter().find_map(|sink| match &sink.target {
         host::log::Target::File { path, .. } => Some(path.display().to_string()),
@@ -85,38 +91,33 @@ fn serve(run: Run) -> ExitCode {
             let text = format!("Additional logging available in {path}");
             host::log::say("main", Level::Notice, &text);
         }
-        for trouble in troubles {
-            host::log::say("main", Level::Warning, &trouble);
-        }
-        let starting =
-            format!("Starting Pacemaker {}", pcmk_daemon::initial_feature_set().release());
-        host::log::say("main", Level::Notice, &starting);
+        startup::log_start(&startup_warnings, pcmk_daemon::initial_feature_set().release());
         let config = core_config(now, &environment, run, user);
         Ok(Made { setup: config.encode(), core: Supervisor::new(now, config) })
     })
 }
 
-/// Opens the socket, unless somebody else has it.
-fn prepare(process: &mut host::Config) -> Result<(), String> {
+/// Adds the IPC service, unless another pacemakerd is running.
+fn prepare(process: &mut host::Config) -> Result<(), StartupError> {
     if pcmk_client::ipc::Client::connect(supervisor::SERVICE).is_ok() {
-        return Err("Aborting start-up because active Pacemaker instance found".into());
+        return Err(StartupError::AlreadyRunning);
     }
     let (config, rule) = pcmk_client::ipc::service(supervisor::SERVICE)
-        .map_err(|why| format!("Failed to create pacemakerd server: {why}"))?;
+        .map_err(|error| StartupError::IpcServer(error.into()))?;
     process.services.push(Service { config, rule, waits_for_ready: false });
     process.supervises = true;
-    process.exits.cannot_start = exit::FATAL;
-    // The core looks at who serves a name before it says anything.
+    process.exits.cannot_start = EXIT_FATAL;
+    // The core checks the credentials of each endpoint that it probes, and sends nothing to it.
     process.connect = qb_ipc::ConnectOptions::new(process_buffer());
     process.connect.expect = qb_ipc::Expectation::Anyone;
-    process.recorder = recordings()
-        .map(|folder| host::recorder::Config::in_folder(Path::new(&folder).join(DAEMON)));
+    process.recorder = recording_dir()
+        .map(|directory| host::recorder::Config::in_folder(Path::new(&directory).join(DAEMON)));
     Ok(())
 }
 
-/// The folder of all daemons' flight recordings, if they are to keep any.
-fn recordings() -> Option<String> {
-    std::env::var(RECORDING_VARIABLE).ok().filter(|folder| !folder.is_empty())
+/// The directory of all daemons' flight recordings, if they are enabled.
+fn recording_dir() -> Option<String> {
+    std::env::var(RECORDING_VARIABLE).ok().filter(|directory| !directory.is_empty())
 }
 
 fn process_buffer() -> u32 {
@@ -126,21 +127,20 @@ fn process_buffer() -> u32 {
 fn core_config(
     now: Now,
     settings: &Environment,
-    run: Run,
+    run: RunOptions,
     cluster_user: Account,
 ) -> supervisor::Config {
-    let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     let is_on = |name: &str| settings.option(name).is_some_and(pcmk_types::boolean::is_true);
     let delay = settings.option("shutdown_delay").and_then(pcmk_types::interval::interval_ms);
     supervisor::Config {
-        programs: PROGRAMS.into(),
+        daemon_dir: DAEMON_DIR.into(),
         environment: system::environment(settings, run.standby),
-        recordings: recordings(),
+        recording_dir: recording_dir(),
         cluster_user,
-        host_name,
+        host_name: startup::host_name(),
         pid: std::process::id(),
         buffer: pcmk_client::ipc::codec().buffer,
-        seed: u64::try_from(now.wall.0).unwrap_or(0) ^ u64::from(std::process::id()) << 40,
+        seed: pcmk_daemon::seed(now),
         fail_fast: is_on("fail_fast"),
         panic_action: PanicAction::parse(settings.option("panic_action")),
         sbd_sync: pcmk_daemon::sbd::syncs_startup(),

@@ -1,5 +1,5 @@
-//! `pacemakerd --shutdown`: asks the Pacemaker of this machine to end, and waits
-//! until it has.
+//! `pacemakerd --shutdown`: asks the running pacemakerd to shut down, and waits until it has
+//! exited.
 
 use std::process::ExitCode as Status;
 use std::time::{Duration, Instant, SystemTime};
@@ -8,43 +8,43 @@ use ha_xml::{Document, EditError, Form};
 use pcmk_client::ipc::Client;
 use pcmk_types::codes::ExitCode;
 
-/// How long resources have to stop.
-const PATIENCE: Duration = Duration::from_secs(1800);
-/// How long a daemon that answers may take.
-const ANSWER: Duration = Duration::from_secs(30);
+/// How long to wait for the shutdown, which includes stopping the resources.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1800);
+/// How long to wait for the acknowledgement of the request.
+const ACK_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Asks, waits, and says how it went.
 pub(crate) fn shut_down() -> Status {
     let mut daemon = match Client::connect(supervisor::SERVICE) {
         Ok(daemon) => daemon,
-        Err(why) => {
-            eprintln!("Could not request shutdown of existing Pacemaker instance: {why}");
+        Err(error) => {
+            eprintln!("Could not request shutdown of existing Pacemaker instance: {error}");
             return status(ExitCode::DISCONNECT);
         }
     };
     let request = match request() {
         Ok(request) => request,
-        Err(why) => {
-            eprintln!("Could not request shutdown: {why}");
+        Err(error) => {
+            eprintln!("Could not request shutdown: {error}");
             return status(ExitCode::SOFTWARE);
         }
     };
-    if let Err(why) = daemon.request(request.as_bytes(), Some(ANSWER)) {
-        eprintln!("Could not request shutdown of existing Pacemaker instance: {why}");
+    if let Err(error) = daemon.request(request.as_bytes(), Some(ACK_TIMEOUT)) {
+        eprintln!("Could not request shutdown of existing Pacemaker instance: {error}");
         return status(ExitCode::DISCONNECT);
     }
-    let end = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
     loop {
-        let left = end.saturating_duration_since(Instant::now());
-        match daemon.event(Some(left)) {
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        match daemon.event(Some(remaining)) {
             Ok(reply) => {
-                let refusal = refusal(&reply.text);
-                if refusal != ExitCode::OK {
-                    eprintln!("The shutdown request to pacemakerd failed: {}", refusal.text());
-                    return status(refusal);
+                let code = reply_status(&reply.text);
+                if code != ExitCode::OK {
+                    eprintln!("The shutdown request to pacemakerd failed: {}", code.text());
+                    return status(code);
                 }
             }
-            Err(_) if Instant::now() < end => return Status::SUCCESS,
+            // pacemakerd closes the connection when it exits.
+            Err(_) if Instant::now() < deadline => return Status::SUCCESS,
             Err(_) => {
                 eprintln!(
                     "Pacemaker is still shutting down after 30 minutes: check crm_mon for \
@@ -80,8 +80,8 @@ fn request() -> Result<String, EditError> {
     Ok(document.to_text(Form::default()))
 }
 
-/// What the reply says: OK, or why not.
-fn refusal(reply: &[u8]) -> ExitCode {
+/// The status in a reply to the `quit` request.
+fn reply_status(reply: &[u8]) -> ExitCode {
     let Ok(document) = Document::parse(reply) else { return ExitCode::PROTOCOL };
     let data = document.root().elements().find(|child| child.name() == "crm_xml");
     let answer = data.and_then(|data| data.elements().next());
@@ -95,10 +95,11 @@ mod tests {
 
     #[test]
     fn a_refusal_is_told_from_consent() {
-        let reply = |body: &str| refusal(format!("<r><crm_xml>{body}</crm_xml></r>").as_bytes());
+        let reply =
+            |body: &str| reply_status(format!("<r><crm_xml>{body}</crm_xml></r>").as_bytes());
         assert_eq!(reply("<shutdown op-status=\"0\"/>"), ExitCode::OK);
         assert_eq!(reply("<shutdown op-status=\"4\"/>"), ExitCode::INSUFFICIENT_PRIV);
         assert_eq!(reply(""), ExitCode::PROTOCOL);
-        assert_eq!(refusal(b"<r"), ExitCode::PROTOCOL);
+        assert_eq!(reply_status(b"<r"), ExitCode::PROTOCOL);
     }
 }

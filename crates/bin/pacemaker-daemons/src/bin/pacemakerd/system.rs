@@ -1,18 +1,21 @@
-//! What the daemons find on the machine: their user, their folders, their limits,
-//! their environment.
+//! Prepares what the subdaemons need from the system: their account, directories, resource limits
+//! and environment.
 
+use std::ffi::CString;
 use std::fs::DirBuilder;
+use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, lchown};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
-use nix::unistd::{Uid, getgrouplist};
+use nix::unistd::{Gid, Uid, getgrouplist};
+use pacemaker_daemons::startup;
 use pcmk_client::ipc::{CLUSTER_USER, ClusterUser};
 use pcmk_daemon::Environment;
 use sansio::edge::Account;
 
-/// Folders of the cluster's user, those above others first. Agents expect the first.
-const FOLDERS: &[&str] = &[
+/// The directories that belong to the cluster user, parents first. Agents expect `/run/crm`.
+const DIRECTORIES: &[&str] = &[
     "/run/crm",
     "/var/lib/pacemaker",
     "/var/lib/pacemaker/cores",
@@ -21,81 +24,89 @@ const FOLDERS: &[&str] = &[
     "/var/lib/pacemaker/cib",
 ];
 
-/// Where all daemons write, unless they are told otherwise.
-const LOG: &str = "/var/log/pacemaker/pacemaker.log";
+/// The log file of all daemons, unless `PCMK_logfile` is set.
+const DEFAULT_LOG_FILE: &str = "/var/log/pacemaker/pacemaker.log";
 
-/// The cluster's user with all his groups, by which he may talk to the daemons.
-///
-/// # Errors
-/// There is none, with the remedy.
-pub(crate) fn cluster_user() -> Result<Account, String> {
-    let ClusterUser { uid, gid } = ClusterUser::find()?;
-    let group = nix::unistd::Gid::from_raw(gid);
-    let name = std::ffi::CString::new(CLUSTER_USER).map_err(|why| why.to_string())?;
-    let groups = getgrouplist(&name, group).unwrap_or_else(|_| vec![group]);
-    Ok(Account { uid, gid, groups: groups.into_iter().map(nix::unistd::Gid::as_raw).collect() })
+/// A step of the preparation that has failed. pacemakerd logs it as a warning and continues.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SetupError {
+    #[error("Could not create directory {0}: {1}")]
+    CreateDirectory(PathBuf, io::Error),
+    #[error("Cannot check the ownership of {0}: {1}")]
+    ReadOwner(PathBuf, io::Error),
+    #[error("Cannot change the ownership of {0}: {1}")]
+    ChangeOwner(PathBuf, io::Error),
+    #[error("Unable to raise system limit on core file size: {0}")]
+    CoreLimit(nix::Error),
 }
 
-/// Makes the folders that are missing and gives them to the cluster's user; says
-/// what could not be done.
-pub(crate) fn folders(user: &Account) -> Vec<String> {
-    FOLDERS.iter().filter_map(|folder| make(Path::new(folder), user).err()).collect()
+/// The cluster user's account with its supplementary groups, which grant access to the daemons.
+pub(crate) fn account_of(ClusterUser { uid, gid }: ClusterUser) -> Account {
+    let primary = Gid::from_raw(gid);
+    let groups = CString::new(CLUSTER_USER).ok().and_then(|name| getgrouplist(&name, primary).ok());
+    let groups = groups.unwrap_or_else(|| vec![primary]);
+    Account { uid, gid, groups: groups.into_iter().map(Gid::as_raw).collect() }
 }
 
-/// Makes a folder for each daemon's flight recording, which is its own; says what
-/// could not be done.
-pub(crate) fn folders_of_recordings(within: &str, user: &Account) -> Vec<String> {
-    let root = Account::default();
-    let of = |role: &supervisor::Role| {
-        let owner = if role.as_cluster_user { user } else { &root };
-        make(&Path::new(within).join(role.name), owner).err()
-    };
-    // It may be anybody's folder: it is made where it is missing, and never changed.
-    let above = DirBuilder::new().recursive(true).mode(0o755).create(within);
-    let above = above.err().map(|why| format!("Could not create directory {within}: {why}"));
-    let own = make(&Path::new(within).join("pacemakerd"), &root).err();
-    above.into_iter().chain(own).chain(supervisor::DAEMONS.iter().filter_map(of)).collect()
+/// Creates the missing directories of the cluster user, and makes that user their owner.
+pub(crate) fn create_directories(user: &Account) -> Vec<SetupError> {
+    DIRECTORIES
+        .iter()
+        .filter_map(|directory| create_owned(Path::new(directory), user).err())
+        .collect()
 }
 
-fn make(folder: &Path, user: &Account) -> Result<(), String> {
-    let named = |what: &str, why: std::io::Error| format!("{what} {}: {why}", folder.display());
-    let made = DirBuilder::new().recursive(true).mode(0o750).create(folder);
-    made.map_err(|why| named("Could not create directory", why))?;
-    let found =
-        folder.symlink_metadata().map_err(|why| named("Cannot check the ownership of", why))?;
-    if (found.uid(), found.gid()) == (user.uid, user.gid) {
+/// Creates a directory in `parent` for each daemon's flight recording, owned by that daemon's user.
+pub(crate) fn create_recording_directories(parent: &str, user: &Account) -> Vec<SetupError> {
+    let (parent, root) = (Path::new(parent), Account::default());
+    // The administrator chooses the parent, so an existing one keeps its owner and mode.
+    let mut results = vec![create(parent, 0o755), create_owned(&parent.join("pacemakerd"), &root)];
+    for daemon in supervisor::SUBDAEMONS {
+        let owner = if daemon.as_cluster_user { user } else { &root };
+        results.push(create_owned(&parent.join(daemon.name), owner));
+    }
+    results.into_iter().filter_map(Result::err).collect()
+}
+
+fn create(directory: &Path, mode: u32) -> Result<(), SetupError> {
+    let result = DirBuilder::new().recursive(true).mode(mode).create(directory);
+    result.map_err(|error| SetupError::CreateDirectory(directory.into(), error))
+}
+
+fn create_owned(directory: &Path, owner: &Account) -> Result<(), SetupError> {
+    create(directory, 0o750)?;
+    let metadata = directory
+        .symlink_metadata()
+        .map_err(|error| SetupError::ReadOwner(directory.into(), error))?;
+    if (metadata.uid(), metadata.gid()) == (owner.uid, owner.gid) {
         return Ok(());
     }
-    let owned = lchown(folder, Some(user.uid), Some(user.gid));
-    owned.map_err(|why| named("Cannot change the ownership of", why))
+    lchown(directory, Some(owner.uid), Some(owner.gid))
+        .map_err(|error| SetupError::ChangeOwner(directory.into(), error))
 }
 
-/// Lets this process and all that it starts leave their memory behind when they
-/// crash; says why not.
-pub(crate) fn allow_core_dumps() -> Option<String> {
-    let (_, hard) = getrlimit(Resource::RLIMIT_CORE).ok()?;
+/// Raises the limit on the size of core dumps, for this process and all that it starts.
+pub(crate) fn allow_core_dumps() -> Result<(), SetupError> {
+    let Ok((_, hard)) = getrlimit(Resource::RLIMIT_CORE) else { return Ok(()) };
     let hard = if hard == 0 && Uid::effective().is_root() { RLIM_INFINITY } else { hard };
-    let set = setrlimit(Resource::RLIMIT_CORE, hard, hard);
-    set.err().map(|why| format!("Unable to raise system limit on core file size: {why}"))
+    setrlimit(Resource::RLIMIT_CORE, hard, hard).map_err(SetupError::CoreLimit)
 }
 
-/// The environment of the daemons, as far as it does not depend on the cluster.
+/// The environment of the subdaemons, except for the variables that the core adds.
 pub(crate) fn environment(settings: &Environment, standby: bool) -> Vec<(String, String)> {
-    let texts = std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    completed(texts.collect(), settings, standby)
+    with_daemon_settings(startup::child_environment(), settings, standby)
 }
 
-fn completed(
-    mut all: Vec<(String, String)>,
+fn with_daemon_settings(
+    mut variables: Vec<(String, String)>,
     settings: &Environment,
     standby: bool,
 ) -> Vec<(String, String)> {
     let mut set = |name: &str, value: &str| {
-        all.retain(|(known, _)| known != name);
-        all.push((name.to_owned(), value.to_owned()));
+        variables.retain(|(existing, _)| existing != name);
+        variables.push((name.to_owned(), value.to_owned()));
     };
-    // Their lines are compared between nodes and read by tools.
+    // The daemons' output is compared between nodes and parsed by tools.
     set("LC_ALL", "C");
     set("PCMK_service", "pacemakerd");
     set("OCF_OUTPUT_FORMAT", "text");
@@ -103,19 +114,20 @@ fn completed(
         set("PCMK_node_start_state", "standby");
     }
     let facility = settings.option("logfacility").unwrap_or("daemon");
-    for (name, value) in
-        [("logfacility", facility), ("logfile", settings.option("logfile").unwrap_or(LOG))]
-    {
+    for (name, value) in [
+        ("logfacility", facility),
+        ("logfile", settings.option("logfile").unwrap_or(DEFAULT_LOG_FILE)),
+    ] {
         set(&format!("PCMK_{name}"), value);
         set(&format!("HA_{name}"), value);
     }
-    // Agents know it under this name.
+    // Agents read the facility from this variable.
     if !facility.eq_ignore_ascii_case("none") {
         set("HA_LOGFACILITY", facility);
     }
-    // The service manager listens to this process alone.
-    all.retain(|(name, _)| name != "NOTIFY_SOCKET");
-    all
+    // The service manager accepts notifications only from this process.
+    variables.retain(|(name, _)| name != "NOTIFY_SOCKET");
+    variables
 }
 
 #[cfg(test)]
@@ -127,21 +139,21 @@ mod tests {
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
         let old = vec![pair("NOTIFY_SOCKET", "/x"), pair("LC_ALL", "de_DE"), pair("PATH", "/bin")];
         let none = Environment::of(&[("PCMK_logfacility", "none")]);
-        let all = completed(old.clone(), &none, false);
-        let wanted = [
+        let variables = with_daemon_settings(old.clone(), &none, false);
+        let expected = [
             pair("PATH", "/bin"),
             pair("LC_ALL", "C"),
             pair("PCMK_service", "pacemakerd"),
             pair("OCF_OUTPUT_FORMAT", "text"),
             pair("PCMK_logfacility", "none"),
             pair("HA_logfacility", "none"),
-            pair("PCMK_logfile", LOG),
-            pair("HA_logfile", LOG),
+            pair("PCMK_logfile", DEFAULT_LOG_FILE),
+            pair("HA_logfile", DEFAULT_LOG_FILE),
         ];
-        assert_eq!(all, wanted);
+        assert_eq!(variables, expected);
         let local = Environment::of(&[("PCMK_logfacility", "local1")]);
-        let all = completed(old, &local, true);
-        assert!(all.contains(&pair("PCMK_node_start_state", "standby")));
-        assert!(all.contains(&pair("HA_LOGFACILITY", "local1")));
+        let variables = with_daemon_settings(old, &local, true);
+        assert!(variables.contains(&pair("PCMK_node_start_state", "standby")));
+        assert!(variables.contains(&pair("HA_LOGFACILITY", "local1")));
     }
 }

@@ -1,6 +1,8 @@
-use crate::attrd::node::{OURS, Place, REFERENCE, wait_for};
+//! Runs the same `attrd_updater` commands against both attribute managers.
 
-const LINES: &[&str] = &[
+use crate::attrd::node::{OURS, REFERENCE, TestNode, wait_for};
+
+const COMMANDS: &[&str] = &[
     "attrd_updater -n foo -U 1",
     "attrd_updater -n foo -Q",
     "attrd_updater -n foo -Q -A",
@@ -46,29 +48,30 @@ const LINES: &[&str] = &[
 
 #[test]
 fn debians_tools_hear_the_same_of_both() {
-    let (theirs, ours) = (Place::new(REFERENCE), Place::new(OURS));
+    let (upstream, ours) = (TestNode::new(REFERENCE), TestNode::new(OURS));
     let mut different = String::new();
-    for (number, line) in LINES.iter().enumerate() {
+    for (number, line) in COMMANDS.iter().enumerate() {
         if line.contains(" -Q") {
-            catch_up(&theirs, number);
+            catch_up(&upstream, number);
             catch_up(&ours, number);
         }
-        let (theirs, ours) = (theirs.run(line), ours.run(line));
-        if theirs != ours {
-            different.push_str(&format!("{line}\nDebian's: {theirs}ours:     {ours}"));
+        let (upstream, ours) = (upstream.run(line), ours.run(line));
+        if upstream != ours {
+            different.push_str(&format!("{line}\nDebian's: {upstream}ours:     {ours}"));
         }
     }
     assert!(different.is_empty(), "{different}");
-    // What is dampened comes later.
+    // The dampened attribute is written last.
     let last = r#"name="damped" value="5""#;
-    wait_for("Debian's last write", || theirs.status().contains(last));
+    wait_for("Debian's last write", || upstream.status().contains(last));
     wait_for("our last write", || ours.status().contains(last));
-    wait_for("the same status", || ours.status() == theirs.status());
+    wait_for("the same status", || ours.status() == upstream.status());
 }
 
-/// An update is acknowledged before it has gone round the ring; they arrive in their order.
-fn catch_up(place: &Place, mark: usize) {
-    place.run(&format!("attrd_updater -n mark -p -U {mark}"));
+/// Waits until all earlier updates are applied. An update is acknowledged before CPG has delivered
+/// it, but deliveries are in order.
+fn catch_up(node: &TestNode, mark: usize) {
+    node.run(&format!("attrd_updater -n mark -p -U {mark}"));
     let value = format!("value=\"{mark}\"");
-    wait_for("earlier updates", || place.run("attrd_updater -n mark -Q").contains(&value));
+    wait_for("earlier updates", || node.run("attrd_updater -n mark -Q").contains(&value));
 }

@@ -1,5 +1,5 @@
-//! Debian's attribute manager and ours, each beside Debian's CIB manager in a ring of
-//! one: the same requests by Debian's tools, the same answers, the same in the CIB.
+//! Compares the attribute manager with Debian's. Each runs with Debian's CIB manager in a
+//! single-node ring. Debian's tools must get the same answers, and the CIB the same attributes.
 
 mod attrd_updater;
 mod node;

@@ -1,4 +1,4 @@
-//! One attribute manager with what it needs, in namespaces of its own.
+//! An attribute manager with its Corosync and CIB manager, in private namespaces.
 
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
@@ -8,16 +8,16 @@ use compare::based::{Based, Folder, Mode, Setup};
 pub(crate) const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-attrd";
 pub(crate) const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-attrd");
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-pub(crate) struct Place {
+pub(crate) struct TestNode {
     attrd: Child,
     based: Based,
     _files: Folder,
 }
 
-impl Place {
-    /// Starts the program, as the cluster's user, and waits until it serves.
+impl TestNode {
+    /// Starts the program as the cluster user, and waits until it answers queries.
     pub(crate) fn new(program: &str) -> Self {
         let files = Folder::new().expect("a folder");
         let based = Based::start(&Setup::reference(Mode::Cluster, files.path()));
@@ -28,13 +28,13 @@ impl Place {
         command.env("PCMK_logfile", "none").env("PCMK_logfacility", "none");
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         let attrd = command.spawn().expect("setpriv runs");
-        let place = Self { attrd, based, _files: files };
-        let serves = || place.run("attrd_updater -Q -n #attrd-protocol").ends_with("=0\n");
+        let node = Self { attrd, based, _files: files };
+        let serves = || node.run("attrd_updater -Q -n #attrd-protocol").ends_with("=0\n");
         wait_for("the attribute manager", serves);
-        place
+        node
     }
 
-    /// What a command prints, and its exit status.
+    /// Runs a command, and returns its output and exit status.
     pub(crate) fn run(&self, line: &str) -> String {
         let mut words = line.split_whitespace();
         let mut command = self.based.command(words.next().expect("a command"));
@@ -44,7 +44,7 @@ impl Place {
         format!("{}{}={code}\n", text(&output.stdout), text(&output.stderr))
     }
 
-    /// The status of the CIB, one attribute a line.
+    /// The attributes in the CIB's status section, sorted, one per line.
     pub(crate) fn status(&self) -> String {
         let text = self.run("cibadmin -Q -A //transient_attributes//nvpair");
         let mut lines: Vec<&str> = text.lines().filter(|line| line.contains("<nvpair")).collect();
@@ -53,18 +53,18 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for TestNode {
     fn drop(&mut self) {
-        // One that has ended already is fine.
+        // It may have exited already.
         let _ = self.attrd.kill();
         let _ = self.attrd.wait();
     }
 }
 
 pub(crate) fn wait_for(what: &str, mut done: impl FnMut() -> bool) {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     while !done() {
-        assert!(Instant::now() < end, "not within {PATIENCE:?}: {what}");
+        assert!(Instant::now() < end, "not within {TIMEOUT:?}: {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }

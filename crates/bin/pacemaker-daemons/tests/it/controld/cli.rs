@@ -1,4 +1,4 @@
-//! What the program says without serving anybody.
+//! The commands that print something and exit, compared with Debian's controller.
 
 use std::process::Command;
 
@@ -13,7 +13,7 @@ fn metadata(program: &str) -> Vec<(String, String, String, Vec<String>)> {
     let text = String::from_utf8_lossy(&output.stdout).replace("<?xml version=\"1.0\"?>", "");
     let document = Document::parse(text.as_bytes()).expect("XML");
     let parameters = document.root().child("parameters").expect("parameters");
-    let told = parameters.elements().map(|parameter| {
+    let options = parameters.elements().map(|parameter| {
         let content = parameter.child("content").expect("content");
         let attr = |name| content.attr(name).unwrap_or_default().to_owned();
         assert!(parameter.child("shortdesc").is_some() && parameter.child("longdesc").is_some());
@@ -21,9 +21,9 @@ fn metadata(program: &str) -> Vec<(String, String, String, Vec<String>)> {
         let name = parameter.attr("name").unwrap_or_default().to_owned();
         (name, attr("type"), attr("default"), values.collect())
     });
-    let mut told: Vec<_> = told.collect();
-    told.sort();
-    told
+    let mut options: Vec<_> = options.collect();
+    options.sort();
+    options
 }
 
 /// The metadata is that of 2.1.9, which differs from 2.1.5's in three ways.
@@ -55,7 +55,7 @@ fn statuses_are_the_references() {
     }
 }
 
-/// crmsh takes the third word.
+/// crmsh reads the version from the third word.
 #[test]
 fn the_version_stands_where_crmsh_looks_for_it() {
     for program in [OURS, REFERENCE] {

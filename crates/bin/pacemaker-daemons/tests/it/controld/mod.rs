@@ -1,3 +1,3 @@
-//! The program as it is called.
+//! Tests of the `pacemaker-controld` executable.
 
 mod cli;

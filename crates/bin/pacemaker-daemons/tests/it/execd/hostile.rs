@@ -1,5 +1,5 @@
-//! Clients that mean harm: whatever they send, and however many they are, those
-//! beside them are served and what recurs goes on.
+//! Malformed input, connection floods and clients that never read must not affect other clients or
+//! recurring operations.
 
 use std::io::Write;
 use std::os::linux::net::SocketAddrExt;
@@ -12,13 +12,13 @@ use pcmk_client::ipc::Client;
 use crate::execd::sandbox::{OURS, isolated};
 
 const NOBODY: u32 = 65534;
-/// For a refusal or an answer.
-const SOON: Option<Duration> = Some(Duration::from_secs(10));
-const SIGN_ON: &[u8] = b"<lrmd_command t='lrmd' lrmd_op='register' lrmd_clientname='bad' \
+/// How long to wait for a refusal or a reply.
+const REPLY_TIMEOUT: Option<Duration> = Some(Duration::from_secs(10));
+const REGISTRATION: &[u8] = b"<lrmd_command t='lrmd' lrmd_op='register' lrmd_clientname='bad' \
     lrmd_protocol_version='1.1'/>";
 
-/// Somebody who may connect and no more: a member of the cluster's group.
-fn as_stranger<T>(what: impl FnOnce() -> T) -> T {
+/// Runs `what` as an unprivileged member of the cluster group, which may only connect.
+fn as_unprivileged<T>(what: impl FnOnce() -> T) -> T {
     use nix::unistd::{Group, setresgid, setresuid};
     let gid = Group::from_name("haclient").expect("groups").expect("haclient").gid;
     setresgid(gid, gid, 0.into()).expect("the group");
@@ -34,9 +34,8 @@ fn socket() -> Option<UnixStream> {
     UnixStream::connect_addr(&address).ok()
 }
 
-/// What no client of good will sends: no XML, too deep, too long, half of it, and privileged
-/// requests in strange forms.
-fn texts() -> Vec<Vec<u8>> {
+/// Invalid requests: not XML, truncated, too deep or too long, and privileged operations.
+fn invalid_requests() -> Vec<Vec<u8>> {
     let deep = |depth: usize| [b"<a>".repeat(depth), b"</a>".repeat(depth)].concat();
     let long = format!("<lrmd_command lrmd_op='{}'/>", "x".repeat(100_000));
     let many =
@@ -61,15 +60,15 @@ fn texts() -> Vec<Vec<u8>> {
     ]
 }
 
-/// Fails unless requests are answered and the next monitor is told of.
-fn served(good: &mut Talk, why: &str) {
-    let heard = good.run("info o");
-    assert!(heard.contains("rsc_id=\"o\""), "after {why}: {heard}");
+/// Asserts that requests are answered and that the next monitor result is reported.
+fn assert_served(good: &mut Talk, why: &str) {
+    let transcript = good.run("info o");
+    assert!(transcript.contains("rsc_id=\"o\""), "after {why}: {transcript}");
     loop {
-        // Everybody is told of new clients, too.
-        let heard = good.run("await 1");
-        assert!(!heard.contains("nothing"), "after {why}: {heard}");
-        if heard.contains("well") {
+        // Clients are also notified of each new client.
+        let transcript = good.run("await 1");
+        assert!(!transcript.contains("nothing"), "after {why}: {transcript}");
+        if transcript.contains("well") {
             return;
         }
     }
@@ -77,52 +76,52 @@ fn served(good: &mut Talk, why: &str) {
 
 fn misbehave_beside_a_good_client() {
     let mut good = Talk::start(OURS);
-    let heard = good.run(
+    let transcript = good.run(
         "register o ocf:testing:script\nawait 1\nexec o monitor interval=1000 says=well\nawait 1",
     );
-    assert!(heard.contains("well"), "{heard}");
-    // Handshakes that are none, cut short, or never go on.
+    assert!(transcript.contains("well"), "{transcript}");
+    // Handshakes that are invalid, truncated or never continued.
     let mut held = Vec::new();
     for bytes in [&b""[..], b"GET / HTTP/1.0\r\n\r\n", &[0xff; 23], &[0xff; 24], &[0; 4096]] {
-        held.extend(as_stranger(socket).map(|mut socket| {
+        held.extend(as_unprivileged(socket).map(|mut socket| {
             let _ = socket.write_all(bytes);
             socket
         }));
     }
-    served(&mut good, "broken handshakes");
-    held.extend(as_stranger(|| (0..3000).filter_map(|_| socket()).collect::<Vec<_>>()));
-    served(&mut good, "thousands that say nothing");
+    assert_served(&mut good, "broken handshakes");
+    held.extend(as_unprivileged(|| (0..3000).filter_map(|_| socket()).collect::<Vec<_>>()));
+    assert_served(&mut good, "thousands that say nothing");
     drop(held);
     let mut clients: Vec<Client> = Vec::new();
     loop {
         let connect = |_| Client::connect("lrmd").ok();
-        let more: Vec<Client> = as_stranger(|| (0..1000).map_while(connect).collect());
+        let more: Vec<Client> = as_unprivileged(|| (0..1000).map_while(connect).collect());
         let is_full = more.len() < 1000;
         clients.extend(more);
-        served(&mut good, "as many connections as a user may have");
+        assert_served(&mut good, "as many connections as a user may have");
         if is_full {
             break;
         }
     }
     assert!(!clients.is_empty(), "nobody may connect");
     clients.truncate(1);
-    for text in texts() {
+    for text in invalid_requests() {
         let Some(client) = clients.last_mut() else { break };
-        if client.request(&text, SOON).is_err() {
-            clients = as_stranger(|| Client::connect("lrmd")).into_iter().collect();
+        if client.request(&text, REPLY_TIMEOUT).is_err() {
+            clients = as_unprivileged(|| Client::connect("lrmd")).into_iter().collect();
         }
     }
-    served(&mut good, "requests that are none");
-    // One that is told of everything and never reads.
-    let mut deaf = as_stranger(|| Client::connect("lrmd")).expect("there is room again");
-    deaf.request(SIGN_ON, SOON).expect("he may sign on");
+    assert_served(&mut good, "requests that are none");
+    // A client that subscribes to notifications and never reads them.
+    let mut non_reader = as_unprivileged(|| Client::connect("lrmd")).expect("there is room again");
+    non_reader.request(REGISTRATION, REPLY_TIMEOUT).expect("he may sign on");
     let log = || std::fs::read_to_string("/tmp/execd.log").expect("a log");
     let is_dropped = || log().contains("dropping client");
-    // All are told of each registration.
+    // Each registration causes a notification to all clients.
     let register = "register o ocf:testing:script\nawait 1\n".repeat(100);
     (0..100).take_while(|_| !is_dropped()).for_each(|_| drop(good.run(&register)));
     assert!(is_dropped(), "who never reads is kept");
-    served(&mut good, "one that never reads");
+    assert_served(&mut good, "one that never reads");
     let log = log();
     assert!(!log.contains("panic"), "{log}");
 }

@@ -1,5 +1,4 @@
-//! What a killed executor leaves behind is ended before the next answers: no
-//! agent of an earlier life works on beside one of the new.
+//! A new executor must kill the agents of a killed one before it serves any client.
 
 use std::time::{Duration, Instant};
 
@@ -18,13 +17,14 @@ fn kill_the_executor_and_restart_it() {
     drop(first);
     assert!(runs("sleep 7654") && runs("sleep 7655"), "agents go on without their executor");
     let mut second = Talk::start(OURS);
-    // The connection is there: nothing of the interrupted actions is.
+    // The new executor accepts connections, so the interrupted actions must be gone.
     assert!(!runs("sleep 7654"), "children of the interrupted start");
     assert!(!runs("sleep 7655"), "a monitor that ignores SIGTERM");
     assert!(!runs("sleep 7657"), "what a start does in a session of its own, as `su -c` has it");
     assert!(runs("sleep 7656"), "a service that was started is no leftover");
-    let heard = second.run("register o ocf:testing:bad\nawait 1\nexec o monitor how=well\nawait 1");
-    assert!(heard.contains("exec_rc=\"0\""), "{heard}");
+    let transcript =
+        second.run("register o ocf:testing:bad\nawait 1\nexec o monitor how=well\nawait 1");
+    assert!(transcript.contains("exec_rc=\"0\""), "{transcript}");
     drop(second);
 }
 
@@ -35,7 +35,7 @@ fn agents_of_a_killed_executor_end_before_the_next_answers() {
     assert!(begun.elapsed() < Duration::from_secs(60));
 }
 
-/// Whatever an agent may be asked for in a cluster's life.
+/// All actions that the cluster may request from an agent.
 const ACTIONS: [&str; 10] = [
     "start",
     "stop",
@@ -49,7 +49,7 @@ const ACTIONS: [&str; 10] = [
     "reload-agent",
 ];
 
-/// Each resource is in the middle of another action when the executor dies.
+/// Each resource is running a different action when the executor is killed.
 fn kill_the_executor_in_each_action() {
     let mut first = Talk::start(OURS);
     let marks = || ACTIONS.iter().zip(7700..).map(|(action, mark)| (*action, mark));
@@ -66,10 +66,10 @@ fn kill_the_executor_in_each_action() {
         assert!(!runs(&format!("sleep {mark}")), "{action} goes on beside the new executor");
     }
     for (action, _) in marks() {
-        let heard = second.run(&format!(
+        let transcript = second.run(&format!(
             "register {action} ocf:testing:bad\nawait 1\nexec {action} monitor how=well\nawait 1"
         ));
-        assert!(heard.contains("exec_rc=\"0\""), "a probe after {action}: {heard}");
+        assert!(transcript.contains("exec_rc=\"0\""), "a probe after {action}: {transcript}");
     }
     drop(second);
 }
@@ -91,8 +91,9 @@ fn agents_run_with_a_warning_when_run_is_full_from_the_start() {
     isolated(|| {
         fill_run();
         let mut talk = Talk::start(OURS);
-        let heard = talk.run("register r ocf:testing:bad\nawait 1\nexec r start how=well\nawait 1");
-        assert!(heard.contains("exec_op_status=\"0\" exec_rc=\"0\""), "{heard}");
+        let transcript =
+            talk.run("register r ocf:testing:bad\nawait 1\nexec r start how=well\nawait 1");
+        assert!(transcript.contains("exec_op_status=\"0\" exec_rc=\"0\""), "{transcript}");
         log_with("Cannot write the child registry");
     });
 }

@@ -1,4 +1,4 @@
-//! The executor as a process, beside Debian's: the same requests to both.
+//! Tests of the `pacemaker-execd` executable, most of which compare it with Debian's.
 
 mod hostile;
 mod leftovers;

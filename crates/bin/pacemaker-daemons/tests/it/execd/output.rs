@@ -1,4 +1,4 @@
-//! What becomes of a failing agent's output.
+//! How the output of a failing agent is logged and reported.
 
 use compare::execd::Talk;
 
@@ -19,10 +19,10 @@ fn error_output_is_logged() {
 fn the_log_and_the_result_have_the_end_of_a_long_output() {
     isolated(|| {
         let mut talk = Talk::start(OURS);
-        let heard =
+        let transcript =
             talk.run("register r ocf:testing:bad\nawait 1\nexec r start how=verbose\nawait 1");
         // 512 KiB of the 1,288,895 bytes, and the note about the cut.
-        assert!(heard.contains("rsc_output=\"524332 bytes\""), "{heard}");
+        assert!(transcript.contains("rsc_output=\"524332 bytes\""), "{transcript}");
         let log = log_with("error output [ 200000 ]");
         assert!(log.contains("has 1288895 bytes; only the last 100 lines are logged"), "{log}");
         assert_eq!(log.matches("error output [ ").count(), 100);

@@ -1,16 +1,16 @@
-//! Debian's real agents through Debian's executor and ours: the same starts,
-//! monitors, stops, validations and descriptions, with the same results.
+//! Runs Debian's resource agents through Debian's executor and Systole's. Start, monitor, stop,
+//! validation and metadata actions must have the same results.
 //!
-//! Each talk of `tests/execd/real` has lines of [`compare::execd::Talk`], and beside them
+//! Each script in `tests/execd/real` has commands of [`compare::execd::Talk`], and these:
 //!
 //! ```text
-//! sh COMMAND LINE     something is done in the place, where it must succeed
-//! try COMMAND LINE    the same, where it may fail
+//! sh COMMAND LINE     run a shell command in the sandbox; it must succeed
+//! try COMMAND LINE    the same, but it may fail
 //! needs PROGRAM       the lines that follow need this program
 //! ```
 //!
-//! Folders of the machine are there as copies: what a service writes is gone with
-//! its place. A talk fails if a program that it needs is not installed.
+//! The host's directories are overlaid, so whatever a service writes is discarded with the sandbox.
+//! A script fails if a program that it needs is not installed.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -22,48 +22,49 @@ use testkit::Subprocess;
 
 use crate::execd::sandbox::{OURS, REFERENCE, furnish};
 
-/// What services write below.
-const COPIES: [&str; 4] = ["/etc", "/var", "/usr/bin", "/srv"];
-/// Where the copies keep what differs.
-const KEPT: &str = "/mnt";
+/// The directories that services write to.
+const OVERLAID: [&str; 4] = ["/etc", "/var", "/usr/bin", "/srv"];
+/// Where the overlays store their changes.
+const OVERLAY_DIR: &str = "/mnt";
 
-/// Puts a layer of this place's own over folders.
-fn copy_folders() {
+/// Mounts a private overlay on each of those directories.
+fn mount_overlays() {
     let none = None::<&str>;
-    mount(Some("room"), KEPT, Some("tmpfs"), MsFlags::empty(), none).expect(KEPT);
-    for folder in COPIES {
-        let name = folder.replace('/', "-");
-        let (upper, work) = (format!("{KEPT}/{name}/upper"), format!("{KEPT}/{name}/work"));
+    mount(Some("room"), OVERLAY_DIR, Some("tmpfs"), MsFlags::empty(), none).expect(OVERLAY_DIR);
+    for directory in OVERLAID {
+        let name = directory.replace('/', "-");
+        let (upper, work) =
+            (format!("{OVERLAY_DIR}/{name}/upper"), format!("{OVERLAY_DIR}/{name}/work"));
         for made in [&upper, &work] {
             std::fs::create_dir_all(made).expect("a folder");
         }
-        let layers = format!("lowerdir={folder},upperdir={upper},workdir={work}");
-        mount(Some("room"), folder, Some("overlay"), MsFlags::empty(), Some(layers.as_str()))
-            .expect(folder);
+        let layers = format!("lowerdir={directory},upperdir={upper},workdir={work}");
+        mount(Some("room"), directory, Some("overlay"), MsFlags::empty(), Some(layers.as_str()))
+            .expect(directory);
     }
 }
 
 fn play(execd: &str, script: &str) -> String {
     let mut talk = Talk::start(execd);
-    let mut heard = String::new();
+    let mut transcript = String::new();
     for line in script.lines().map(str::trim) {
         if let Some(program) = line.strip_prefix("needs ") {
             assert!(is_installed(program), "{program} is missing: run `cargo xtask setup --long`");
         } else if let Some(command) = line.strip_prefix("sh ") {
             if !shell(command) {
-                let _ = writeln!(heard, "! it failed: {command}");
+                let _ = writeln!(transcript, "! it failed: {command}");
             }
         } else if let Some(command) = line.strip_prefix("try ") {
             shell(command);
         } else {
-            heard.push_str(&talk.run(line));
+            transcript.push_str(&talk.run(line));
         }
     }
-    heard
+    transcript
 }
 
 fn is_installed(program: &str) -> bool {
-    ["/usr/sbin", "/usr/bin"].iter().any(|folder| Path::new(folder).join(program).exists())
+    ["/usr/sbin", "/usr/bin"].iter().any(|directory| Path::new(directory).join(program).exists())
 }
 
 fn shell(command: &str) -> bool {
@@ -81,19 +82,19 @@ fn launcher() -> Command {
     command
 }
 
-/// Without numbers of processes, dates and times: each row of digits is one sign.
+/// Masks process IDs, dates and times by replacing each run of digits with `#`.
 fn masked(text: &str) -> Vec<String> {
     text.lines().map(masked_line).collect()
 }
 
-/// pgsql sees that a file is there and then reads it: whether the server, which ends meanwhile,
-/// has removed it by then is chance.
-const CHANCE: &str =
+/// The pgsql agent checks that this file exists and then reads it, while the stopping server
+/// removes it. The message appears only if the agent loses that race.
+const PGSQL_RACE: &str =
     r"head: cannot open '/srv/pg/postmaster.pid' for reading: No such file or directory\n";
 
-/// Statuses stay as they are: they stand before the output. Tabs in it are four blanks in 2.1.5.
+/// The statuses precede the output and are not masked. 2.1.5 replaces a tab with four spaces.
 fn masked_line(line: &str) -> String {
-    let line = &line.replace(CHANCE, "").replace(" rsc_output=\"\"", "").replace(r"\t", "    ");
+    let line = &line.replace(PGSQL_RACE, "").replace(" rsc_output=\"\"", "").replace(r"\t", "    ");
     let Some((before, output)) = line.split_once(" rsc_output=") else { return line.to_owned() };
     let (output, behind) = match output.split_once("\" ") {
         Some((output, behind)) => (output, behind),
@@ -114,25 +115,26 @@ fn talk_file(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/execd/real/{name}.talk"))
 }
 
-/// Both in turn: what they start may share ports, devices and the kernel's tables.
+/// Runs the two executors one after the other, because their services may share ports, devices and
+/// kernel tables.
 fn compare(name: &str) {
     let script = std::fs::read_to_string(talk_file(name)).expect("a script");
     let client = Subprocess::new(|execd| {
-        testkit::keeping_checkout(copy_folders);
+        testkit::keeping_checkout(mount_overlays);
         furnish();
         print!("{}", play(execd, &script));
     });
-    let (theirs, ours) = (client.run(launcher(), REFERENCE), client.run(launcher(), OURS));
+    let (upstream, ours) = (client.run(launcher(), REFERENCE), client.run(launcher(), OURS));
     if std::env::var_os("SYSTOLE_SHOW_TALKS").is_some() {
-        eprintln!("{theirs}");
+        eprintln!("{upstream}");
     }
-    assert!(theirs.contains("exec_rc=\"0\""), "nothing succeeds with Debian's:\n{theirs}");
-    assert!(!theirs.contains("\n! "), "it is not as it should be with Debian's:\n{theirs}");
-    let (theirs, ours) = (masked(&theirs), masked(&ours));
-    let pairs = theirs.iter().zip(&ours).filter(|(their, our)| their != our);
+    assert!(upstream.contains("exec_rc=\"0\""), "nothing succeeds with Debian's:\n{upstream}");
+    assert!(!upstream.contains("\n! "), "it is not as it should be with Debian's:\n{upstream}");
+    let (upstream, ours) = (masked(&upstream), masked(&ours));
+    let pairs = upstream.iter().zip(&ours).filter(|(their, our)| their != our);
     let different: String = pairs.map(|(their, our)| format!("\n-{their}\n+{our}")).collect();
     assert_eq!(different, "", "{name}: Debian's (-) and ours (+)");
-    assert_eq!(theirs.len(), ours.len(), "{name}");
+    assert_eq!(upstream.len(), ours.len(), "{name}");
 }
 
 #[test]

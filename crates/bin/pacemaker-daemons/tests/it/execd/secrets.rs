@@ -1,4 +1,4 @@
-//! A secret is known to the agent that needs it and to nobody else.
+//! A secret parameter must reach only the agent that needs it.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ const SECRET: &str = "hush-8f3b9d";
 const RECORDING: &str = "/tmp/recording";
 
 fn search_for_the_secret() {
-    // With a recording, which the executor keeps where its environment says so.
+    // A wrapper script enables the executor's flight recording.
     let recorded = "/tmp/recorded";
     let script = format!("#!/bin/sh\nSYSTOLE_RECORDING={RECORDING} exec {OURS}\n");
     std::fs::write(recorded, script).expect("written");
@@ -18,7 +18,7 @@ fn search_for_the_secret() {
     std::fs::set_permissions(recorded, mode).expect("mode");
     let mut talk = Talk::start(recorded);
     talk.run(&format!("secret o passwd {SECRET}"));
-    let heard = talk.run(
+    let transcript = talk.run(
         "register o ocf:testing:script\nawait 1\n\
          exec o monitor interval=60000 passwd=lrm:// says=well\nawait 1\n\
          exec o start passwd=lrm:// sleeps=7777\nthere sleep 7777\n\
@@ -29,7 +29,7 @@ fn search_for_the_secret() {
         let found = processes.iter().filter(|(_, file)| file.ends_with(what));
         found.filter(|(text, _)| text.contains(SECRET)).map(|(_, file)| file).collect::<Vec<_>>()
     };
-    // The shell and its sleep; this shows that the search finds something.
+    // The agent's shell and its `sleep` have the secret, which shows that the search works.
     assert!(knows("environ").len() >= 2, "the agent does not know the secret");
     let agents = ["sleep", "script"];
     for file in knows("environ") {
@@ -39,19 +39,19 @@ fn search_for_the_secret() {
     assert_eq!(knows("cmdline"), [""; 0]);
     let more = talk.run("unregister o\nregister o ocf:testing:script");
     drop(talk);
-    assert!(!heard.contains(SECRET) && !more.contains(SECRET), "{heard}{more}");
-    assert!(heard.contains("lrm://") && heard.contains("well"), "{heard}");
-    for place in ["/tmp/execd.log", RECORDING, "/run", "/dev/shm"] {
-        let found = files_with_secret(Path::new(place));
+    assert!(!transcript.contains(SECRET) && !more.contains(SECRET), "{transcript}{more}");
+    assert!(transcript.contains("lrm://") && transcript.contains("well"), "{transcript}");
+    for path in ["/tmp/execd.log", RECORDING, "/run", "/dev/shm"] {
+        let found = files_with_secret(Path::new(path));
         assert_eq!(found, [""; 0]);
     }
     assert!(Path::new(RECORDING).is_dir(), "nothing was recorded");
 }
 
-/// What the kernel shows of each process: arguments and environment.
+/// The command line and the environment of each process, each with its path in /proc.
 fn processes() -> Vec<(String, String)> {
-    let folder = std::fs::read_dir("/proc").expect("processes");
-    let all = folder.flatten().flat_map(|entry| {
+    let directory = std::fs::read_dir("/proc").expect("processes");
+    let all = directory.flatten().flat_map(|entry| {
         ["cmdline", "environ"].map(|file| entry.path().join(file).display().to_string())
     });
     all.filter_map(|file| {
@@ -61,15 +61,15 @@ fn processes() -> Vec<(String, String)> {
     .collect()
 }
 
-fn files_with_secret(place: &Path) -> Vec<String> {
-    if place.is_dir() {
-        let entries = std::fs::read_dir(place).into_iter().flatten().flatten();
+fn files_with_secret(path: &Path) -> Vec<String> {
+    if path.is_dir() {
+        let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
         return entries.flat_map(|entry| files_with_secret(&entry.path())).collect();
     }
-    let is_plain = std::fs::symlink_metadata(place).is_ok_and(|meta| meta.is_file());
-    let content = if is_plain { std::fs::read(place).unwrap_or_default() } else { Vec::new() };
+    let is_plain = std::fs::symlink_metadata(path).is_ok_and(|meta| meta.is_file());
+    let content = if is_plain { std::fs::read(path).unwrap_or_default() } else { Vec::new() };
     let knows = content.windows(SECRET.len()).any(|bytes| bytes == SECRET.as_bytes());
-    if knows { vec![place.display().to_string()] } else { Vec::new() }
+    if knows { vec![path.display().to_string()] } else { Vec::new() }
 }
 
 #[test]

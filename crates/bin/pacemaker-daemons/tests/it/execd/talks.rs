@@ -1,6 +1,6 @@
-//! Each script of `tests/execd/talks` is said to Debian's executor and to ours; what
-//! is heard must be the same, and what the file beside it says.
-//! `UPDATE_TALKS=1` writes that file from what Debian's says.
+//! Sends each script in `tests/execd/talks` to Debian's executor and to Systole's. Both transcripts
+//! must equal the `.heard` file next to the script. `UPDATE_TALKS=1` rewrites that file from
+//! Debian's transcript.
 
 use std::path::{Path, PathBuf};
 
@@ -9,13 +9,13 @@ use testkit::{Subprocess, unshare};
 
 use crate::execd::sandbox::{OURS, REFERENCE, furnish};
 
-fn folder() -> PathBuf {
+fn script_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/execd/talks")
 }
 
 fn compare(name: &str) {
-    let script = folder().join(format!("{name}.talk"));
-    let kept = folder().join(format!("{name}.heard"));
+    let script = script_dir().join(format!("{name}.talk"));
+    let recorded = script_dir().join(format!("{name}.heard"));
     let client = Subprocess::new(|execd| {
         furnish();
         compare::execd::play(execd, &script);
@@ -30,10 +30,10 @@ fn compare(name: &str) {
         (reference.join().expect("heard"), ours)
     });
     if std::env::var_os("UPDATE_TALKS").is_some() {
-        std::fs::write(&kept, &reference).expect("written");
+        std::fs::write(&recorded, &reference).expect("written");
     }
-    let kept = std::fs::read_to_string(&kept).expect("a recorded transcript");
-    assert_eq!(differences(&reference, &kept), "", "{name}: Debian's (-) and what is kept (+)");
+    let recorded = std::fs::read_to_string(&recorded).expect("a recorded transcript");
+    assert_eq!(differences(&reference, &recorded), "", "{name}: Debian's (-) and what is kept (+)");
     assert_eq!(differences(&reference, &ours), "", "{name}: Debian's (-) and ours (+)");
 }
 
@@ -44,11 +44,11 @@ macro_rules! talks {
 }
 
 talks! {
-    /// Each action of an agent that takes too long, and times that are none.
+    /// A timeout in each agent action, and invalid time values.
     actions,
     alerts,
     bad,
-    /// On Debian's fencer.
+    /// With Debian's fencer.
     fencing,
     life,
     queue,

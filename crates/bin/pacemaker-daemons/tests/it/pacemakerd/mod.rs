@@ -1,9 +1,9 @@
-//! The program as scripts call it, without a cluster.
+//! Tests of the `pacemakerd` executable that need no cluster.
 
 use std::process::{Command, Output};
 
-fn pacemakerd(words: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_pacemakerd")).args(words).output().expect("it runs")
+fn pacemakerd(args: &[&str]) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_pacemakerd")).args(args).output().expect("it runs")
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -31,13 +31,13 @@ fn the_format_none_prints_nothing() {
     }
 }
 
-/// As Debian's: without a cluster there is nobody to ask.
+/// As with Debian's, the request fails if no pacemakerd is running.
 #[test]
 fn a_shutdown_of_nobody_is_a_lost_connection() {
-    let asked = pacemakerd(&["--shutdown"]);
-    assert_eq!(asked.status.code(), Some(102));
-    let said = text(&asked.stderr);
-    assert!(said.starts_with("Could not request shutdown of existing Pacemaker instance: "));
+    let output = pacemakerd(&["--shutdown"]);
+    assert_eq!(output.status.code(), Some(102));
+    let stderr = text(&output.stderr);
+    assert!(stderr.starts_with("Could not request shutdown of existing Pacemaker instance: "));
 }
 
 /// The core learns of a refusal only through the transport's text.

@@ -1,4 +1,4 @@
-//! What the program says without serving anybody.
+//! The commands that print something and exit, compared with Debian's scheduler.
 
 use std::process::Command;
 
@@ -12,7 +12,7 @@ fn metadata(program: &str) -> Vec<(String, String, String, Vec<String>)> {
     let text = String::from_utf8_lossy(&output.stdout).replace("<?xml version=\"1.0\"?>", "");
     let document = Document::parse(text.as_bytes()).expect("XML");
     let parameters = document.root().child("parameters").expect("parameters");
-    let told = parameters.elements().map(|parameter| {
+    let options = parameters.elements().map(|parameter| {
         let content = parameter.child("content").expect("content");
         let attr = |name| content.attr(name).unwrap_or_default().to_owned();
         assert!(parameter.child("shortdesc").is_some() && parameter.child("longdesc").is_some());
@@ -20,12 +20,12 @@ fn metadata(program: &str) -> Vec<(String, String, String, Vec<String>)> {
         let name = parameter.attr("name").unwrap_or_default().to_owned();
         (name, attr("type"), attr("default"), values.collect())
     });
-    let mut told: Vec<_> = told.collect();
-    told.sort();
-    told
+    let mut options: Vec<_> = options.collect();
+    options.sort();
+    options
 }
 
-/// What 2.1.9 has more than 2.1.5 is known.
+/// The options and values that 2.1.9 adds to those of 2.1.5 are excluded.
 #[test]
 fn metadata_names_the_same_options() {
     let mut ours = metadata(OURS);

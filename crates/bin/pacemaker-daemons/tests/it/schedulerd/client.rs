@@ -1,15 +1,15 @@
-//! A client of the scheduler that says what a script says and writes down what it hears.
+//! A scheduler client that executes a script and records a transcript.
 //!
 //! ```text
-//! calc CIB [OLD=>NEW]...   send a CIB of tests/schedulerd/cibs, with texts replaced: reply in full
-//! brief CIB [OLD=>NEW]...  the same: the reply without the graph
-//! raw XML                  send this; only the acknowledgement is waited for
-//! client NAME [uid=N]      another client, from now on
-//! files                    names, owners and modes of the files, and the numbers
-//! file NAME                what a saved input holds
-//! put NAME TEXT            a file among the inputs
-//! restart                  the daemon ends and is started again
-//! logged WORD              lines of the log from the word on
+//! calc CIB [OLD=>NEW]...   send a CIB of tests/schedulerd/cibs, with replacements; record the reply
+//! brief CIB [OLD=>NEW]...  the same, but omit the graph
+//! raw XML                  send this, and wait only for the acknowledgement
+//! client NAME [uid=N]      switch to this client, connecting it if necessary
+//! files                    list the saved files, their owners and modes, and sequence numbers
+//! file NAME                show a saved input
+//! put NAME TEXT            create a file in the input directory
+//! restart                  restart the daemon
+//! logged WORD              show the log lines with this word, starting at it
 //! ```
 
 use std::fmt::Write as _;
@@ -26,10 +26,10 @@ use nix::unistd::{Group, Pid, User};
 
 use crate::schedulerd::sandbox::{INPUTS, logged, start};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A scheduler with its clients.
-pub(crate) struct Talk {
+/// A running scheduler and its clients.
+pub(crate) struct ScriptedClient {
     program: String,
     daemon: Child,
     clients: Vec<(String, pcmk_client::ipc::Client)>,
@@ -37,23 +37,23 @@ pub(crate) struct Talk {
     log: String,
     sent: u32,
     answered: usize,
-    /// The series and the number of the last input that was new.
-    kept: Option<(String, String)>,
-    /// The epoch of the last input, which tells it from an older one of its number.
+    /// The series and number of the last input that was saved.
+    last_saved: Option<(String, String)>,
+    /// The epoch of the last input, which distinguishes it from an older file with the same number.
     epoch: String,
 }
 
-impl Drop for Talk {
+impl Drop for ScriptedClient {
     fn drop(&mut self) {
         let _ = self.daemon.kill();
         let _ = self.daemon.wait();
     }
 }
 
-impl Talk {
+impl ScriptedClient {
     /// Starts a scheduler, and connects to it as `first`.
     pub(crate) fn start(program: &str) -> Self {
-        let mut talk = Self {
+        let mut client = Self {
             program: program.to_owned(),
             daemon: start(program),
             clients: Vec::new(),
@@ -61,11 +61,11 @@ impl Talk {
             log: String::new(),
             sent: 0,
             answered: 0,
-            kept: None,
+            last_saved: None,
             epoch: String::new(),
         };
-        talk.connect("first");
-        talk
+        client.connect("first");
+        client
     }
 
     fn connect(&mut self, name: &str) {
@@ -74,7 +74,7 @@ impl Talk {
         self.clients.push((name.to_owned(), client));
     }
 
-    /// Says what the script says; returns what was heard.
+    /// Executes a script and returns its transcript.
     pub(crate) fn run(&mut self, script: &str) -> String {
         for line in script.lines().map(str::trim) {
             if line.is_empty() || line.starts_with('#') {
@@ -82,18 +82,18 @@ impl Talk {
                 continue;
             }
             let _ = writeln!(self.log, "> {line}");
-            self.say(line);
+            self.execute(line);
         }
         std::mem::take(&mut self.log)
     }
 
-    fn say(&mut self, line: &str) {
+    fn execute(&mut self, line: &str) {
         let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
         let words: Vec<&str> = rest.split_whitespace().collect();
         match word {
             "calc" => self.calculate(rest, true),
             "brief" => self.calculate(rest, false),
-            "raw" => drop(self.ask(rest)),
+            "raw" => drop(self.request(rest)),
             "client" => self.client(&words),
             "files" => self.files(),
             "file" => self.file(rest),
@@ -103,10 +103,12 @@ impl Talk {
             }
             "restart" => self.restart(),
             "logged" => {
-                // A line is written some time after what it tells of.
+                // A message reaches the log some time after the event.
                 let wanted = if rest == "Calculated" { self.answered } else { 1 };
-                let said = wait_for(|| Some(lines_with(rest)).filter(|said| said.len() >= wanted));
-                said.iter().for_each(|line| self.log.push_str(&format!("{line}\n")));
+                let lines_found = wait_for(|| {
+                    Some(lines_with(rest)).filter(|lines_found| lines_found.len() >= wanted)
+                });
+                lines_found.iter().for_each(|line| self.log.push_str(&format!("{line}\n")));
             }
             other => panic!("no command {other}"),
         }
@@ -125,20 +127,20 @@ impl Talk {
         self.epoch = epoch_of(&cib).expect("a CIB");
         self.sent += 1;
         let number = self.sent;
-        let refused = self.ask(&format!(
+        let refused = self.request(&format!(
             "<create_request_adv origin='test' t='crmd' version='3.16.1' subt='request' \
              reference='pe_calc-dc-{number}' crm_task='pe_calc' crm_sys_to='pengine' \
              crm_sys_from='dc'><crm_xml>{cib}</crm_xml></create_request_adv>"
         ));
         if !refused {
-            self.hear(whole);
+            self.record_reply(whole);
         }
     }
 
-    /// Asks, and writes down the acknowledgement; whether it is a refusal.
-    fn ask(&mut self, text: &str) -> bool {
+    /// Sends a request and records the acknowledgement. Returns whether it was refused.
+    fn request(&mut self, text: &str) -> bool {
         let client = &mut self.clients[self.current].1;
-        match client.request(text.as_bytes(), Some(PATIENCE)) {
+        match client.request(text.as_bytes(), Some(TIMEOUT)) {
             Ok(answer) => {
                 let document = parsed(&answer);
                 let root = document.root();
@@ -153,15 +155,15 @@ impl Talk {
         }
     }
 
-    fn hear(&mut self, whole: bool) {
+    fn record_reply(&mut self, whole: bool) {
         let client = &mut self.clients[self.current].1;
-        let event = client.event(Some(PATIENCE)).expect("a reply");
+        let event = client.event(Some(TIMEOUT)).expect("a reply");
         self.answered += 1;
         let document = parsed(&event);
         let root = document.root();
         let _ = writeln!(self.log, "{} {}", root.name(), attributes(root));
         let file = root.attr("crm-tgraph-in").and_then(|path| path.rsplit_once('/'));
-        self.kept = file.and_then(|(_, file)| {
+        self.last_saved = file.and_then(|(_, file)| {
             let (series, number) = file.strip_suffix(".bz2")?.rsplit_once('-')?;
             Some((series.to_owned(), number.to_owned()))
         });
@@ -184,7 +186,7 @@ impl Talk {
         let uid = words.get(1).and_then(|word| word.strip_prefix("uid="));
         if let Some(uid) = uid.map(|uid| uid.parse::<u32>().expect("a number")) {
             let gid = Group::from_name("haclient").ok().flatten().expect("haclient").gid;
-            // The kernel tells servers the real ones.
+            // Servers see the real IDs, so those must be changed.
             nix::unistd::setresgid(gid, gid, 0.into()).expect("the group");
             nix::unistd::setresuid(uid.into(), uid.into(), 0.into()).expect("the user");
         }
@@ -193,9 +195,10 @@ impl Talk {
         nix::unistd::setresgid(0.into(), 0.into(), 0.into()).expect("root's group again");
     }
 
-    /// Ours replies before the disk has the input: then the number of the next is noted.
+    /// Systole replies before the input is on disk. Waits for the file, and for the update of the
+    /// series' sequence number.
     fn wait_for_files(&self) {
-        if let Some((series, number)) = &self.kept {
+        if let Some((series, number)) = &self.last_saved {
             let name = format!("{series}-{number}.bz2");
             wait_for(|| epoch_of(&saved(&name)?).filter(|epoch| *epoch == self.epoch));
             let last = Path::new(INPUTS).join(format!("{series}.last"));
@@ -245,7 +248,7 @@ impl Talk {
     }
 }
 
-/// A saved input, when it is whole.
+/// The contents of a saved input, once it is complete.
 fn saved(name: &str) -> Option<String> {
     let bytes = std::fs::read(Path::new(INPUTS).join(name)).ok()?;
     let mut text = String::new();
@@ -257,13 +260,14 @@ fn epoch_of(cib: &str) -> Option<String> {
     Document::parse(cib.as_bytes()).ok()?.root().attr("epoch").map(str::to_owned)
 }
 
-/// Lines of the log, from the word on; Debian's writes each twice.
+/// The log lines that contain `word`, starting at that word. Debian's scheduler logs each line
+/// twice, so repetitions are dropped.
 fn lines_with(word: &str) -> Vec<String> {
     let lines = logged();
     let from_word = |line: &str| line.find(word).map(|at| line[at..].to_owned());
-    let mut said: Vec<String> = lines.lines().filter_map(from_word).collect();
-    said.dedup();
-    said
+    let mut lines_found: Vec<String> = lines.lines().filter_map(from_word).collect();
+    lines_found.dedup();
+    lines_found
 }
 
 fn parsed(text: &Text) -> Document {
@@ -278,7 +282,7 @@ fn attributes(node: NodeRef<'_>) -> String {
 }
 
 fn wait_for<T>(mut what: impl FnMut() -> Option<T>) -> T {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     loop {
         if let Some(found) = what() {
             return found;

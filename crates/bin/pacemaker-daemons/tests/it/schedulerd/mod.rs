@@ -1,4 +1,4 @@
-//! The scheduler as a process, beside Debian's: the same requests to both.
+//! Tests that compare the `pacemaker-schedulerd` executable with Debian's.
 
 mod cli;
 mod client;

@@ -1,5 +1,5 @@
-//! A place of its own for a scheduler: network, processes, shared memory and what is
-//! below `/run`, `/var/lib/pacemaker` and the logs; the machine's own is not touched.
+//! Runs a scheduler with a private network, process table, shared memory, `/run`,
+//! `/var/lib/pacemaker` and log directory, so that the host is not affected.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -8,9 +8,9 @@ use nix::unistd::{Group, User, chown};
 
 /// Debian's scheduler.
 pub(crate) const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-schedulerd";
-/// Ours.
+/// Systole's scheduler.
 pub(crate) const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-schedulerd");
-/// Where inputs are kept.
+/// Where the scheduler saves its inputs.
 pub(crate) const INPUTS: &str = "/var/lib/pacemaker/pengine";
 
 const LOG: &str = "/var/log/pacemaker/test.log";
@@ -20,8 +20,8 @@ pub(crate) fn furnish() {
     testkit::hide(&["/dev/shm", "/run", "/var/log/pacemaker", "/var/lib/pacemaker"]);
     let user = User::from_name("hacluster").ok().flatten().expect("packages are installed");
     let group = Group::from_name("haclient").ok().flatten().expect("packages are installed");
-    for folder in ["cores", "pengine", "blackbox"] {
-        let path = Path::new("/var/lib/pacemaker").join(folder);
+    for directory in ["cores", "pengine", "blackbox"] {
+        let path = Path::new("/var/lib/pacemaker").join(directory);
         std::fs::create_dir_all(&path).expect("a folder");
         let mode = std::os::unix::fs::PermissionsExt::from_mode(0o750);
         std::fs::set_permissions(&path, mode).expect("mode");
@@ -29,7 +29,7 @@ pub(crate) fn furnish() {
     }
 }
 
-/// Starts a scheduler as pacemakerd does: as the cluster's user.
+/// Starts a scheduler as the cluster user, as pacemakerd does.
 pub(crate) fn start(program: &str) -> Child {
     Command::new("setpriv")
         .args(["--reuid", "hacluster", "--regid", "haclient", "--init-groups", "--pdeathsig"])
@@ -43,7 +43,7 @@ pub(crate) fn start(program: &str) -> Child {
         .expect("setpriv runs")
 }
 
-/// What it has logged.
+/// The contents of the scheduler's log.
 pub(crate) fn logged() -> String {
     std::fs::read_to_string(LOG).unwrap_or_default()
 }
