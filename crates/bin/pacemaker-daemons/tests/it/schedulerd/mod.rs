@@ -1,6 +1,6 @@
-//! The scheduler as a process, beside Debian's: the same requests to both.
+//! Tests that compare the `pacemaker-schedulerd` executable with Debian's.
 
-mod place;
-mod talk;
+mod cli;
+mod client;
+mod sandbox;
 mod talks;
-mod words;

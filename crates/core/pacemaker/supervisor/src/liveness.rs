@@ -1,0 +1,154 @@
+//! Probes one subdaemon every second, and kills those that have stopped responding [PCMKD-6].
+
+use std::time::Duration;
+
+use sansio::Now;
+use sansio::edge::{Account, Level};
+
+use crate::probe::{ProbePurpose, ProbeResult, Probes, is_refused_for_memory};
+use crate::runtime::{Runtime, SIGKILL, Timer};
+use crate::subdaemon::{ProcessState, SUBDAEMONS, Subdaemon};
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// A subdaemon is killed after this many consecutive failed checks. The signal is SIGKILL, because
+/// no other one terminates a stopped process.
+const MAX_FAILURES: u32 = 5;
+
+#[derive(Clone, Copy, Debug, Default)]
+struct CheckHistory {
+    /// The number of consecutive failed checks.
+    failures: u32,
+    /// It has refused a check for lack of memory, and has accepted none since.
+    lacks_memory: bool,
+}
+
+#[derive(Debug)]
+pub(crate) struct LivenessChecks {
+    /// In the order of [`SUBDAEMONS`].
+    histories: [CheckHistory; SUBDAEMONS.len()],
+    /// The index of the subdaemon that is checked next.
+    next: usize,
+    last_progress_s: i64,
+}
+
+impl LivenessChecks {
+    pub(crate) fn new(now: Now) -> Self {
+        Self { histories: Default::default(), next: 0, last_progress_s: epoch_seconds(now) }
+    }
+
+    /// When a check last had an acceptable result, in seconds since the epoch. sbd reads this from
+    /// ping replies, and resets the node if it stops advancing.
+    pub(crate) fn last_progress_s(&self) -> i64 {
+        self.last_progress_s
+    }
+
+    pub(crate) fn schedule(rt: &mut Runtime, now: Now) {
+        rt.arm(Timer::LivenessCheck, now, CHECK_INTERVAL);
+    }
+
+    pub(crate) fn check_next(
+        &mut self,
+        rt: &mut Runtime,
+        now: Now,
+        subdaemons: &[Subdaemon],
+        probes: &mut Probes,
+    ) {
+        Self::schedule(rt, now);
+        let index = self.next;
+        self.next = (index + 1) % subdaemons.len();
+        if let ProcessState::Running { .. } = subdaemons[index].state() {
+            if !probes.is_pending(index, ProbePurpose::Liveness) {
+                probes.start(rt, now, index, ProbePurpose::Liveness);
+            }
+        } else if subdaemons[index].is_stopped_on_purpose() {
+            self.record_progress(now);
+        }
+    }
+
+    /// Clears the failures of a subdaemon whose process has exited or was replaced.
+    pub(crate) fn reset(&mut self, index: usize) {
+        self.histories[index].failures = 0;
+    }
+
+    pub(crate) fn on_result(
+        &mut self,
+        rt: &mut Runtime,
+        now: Now,
+        index: usize,
+        subdaemon: &mut Subdaemon,
+        cluster_user: &Account,
+        result: &ProbeResult,
+    ) {
+        let ProcessState::Running { pid, .. } = subdaemon.state() else { return };
+        let (name, service) = (subdaemon.name(), subdaemon.spec().service);
+        match result {
+            ProbeResult::Served(peer) if peer.pid == pid => {
+                self.histories[index] = CheckHistory::default();
+                self.record_progress(now);
+            }
+            // Two instances are running. Keep the one that clients can reach.
+            ProbeResult::Served(peer) if subdaemon.is_authentic(*peer, cluster_user) => {
+                let text = format!(
+                    "Killing {name}[{pid}] because process {} now serves its IPC endpoint",
+                    peer.pid
+                );
+                rt.log(Level::Warning, text);
+                subdaemon.signal(rt, SIGKILL);
+                subdaemon.adopt(rt, peer.pid);
+                self.reset(index);
+            }
+            ProbeResult::Served(peer) => {
+                let text = format!(
+                    "Unauthorized process {} (uid: {}, gid: {}) holds IPC endpoint {service} of \
+                     {name}; stop that process",
+                    peer.pid, peer.uid, peer.gid
+                );
+                rt.log(Level::Error, text);
+                self.on_failure(rt, now, index, subdaemon);
+            }
+            // A subdaemon that refuses a connection is alive, and still serves those that it has. A
+            // replacement could not connect to anything, so killing it would take the node down.
+            ProbeResult::Failed(reason) if is_refused_for_memory(reason) => {
+                self.reset(index);
+                self.record_progress(now);
+                if !std::mem::replace(&mut self.histories[index].lacks_memory, true) {
+                    let text = format!(
+                        "{name} is running but cannot accept new IPC connections ({reason}). \
+                         Check the space in /dev/shm"
+                    );
+                    rt.log(Level::Warning, text);
+                }
+            }
+            ProbeResult::Failed(_) => self.on_failure(rt, now, index, subdaemon),
+        }
+    }
+
+    fn on_failure(&mut self, rt: &mut Runtime, now: Now, index: usize, subdaemon: &Subdaemon) {
+        self.histories[index].failures += 1;
+        let failures = self.histories[index].failures;
+        let (name, pid) = (subdaemon.name(), subdaemon.pid());
+        let plural = if failures == 1 { "" } else { "s" };
+        let text = format!("{name}[{pid}] is unresponsive to IPC after {failures} attempt{plural}");
+        if failures >= MAX_FAILURES {
+            rt.log(Level::Critical, format!("{text} and will now be killed"));
+            subdaemon.signal(rt, SIGKILL);
+            if subdaemon.respawns() {
+                self.reset(index);
+            }
+        } else {
+            rt.log(Level::Notice, text);
+            // While a respawn can still repair the subdaemon, sbd need not reset the node.
+            if subdaemon.respawns() {
+                self.record_progress(now);
+            }
+        }
+    }
+
+    fn record_progress(&mut self, now: Now) {
+        self.last_progress_s = epoch_seconds(now);
+    }
+}
+
+fn epoch_seconds(now: Now) -> i64 {
+    now.wall.0.div_euclid(1_000_000_000)
+}
