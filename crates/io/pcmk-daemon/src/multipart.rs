@@ -46,7 +46,9 @@ impl host::Framing for Multipart {
         let message = parts.join(frame).map_err(|why| why.to_string())?;
         let pending = || self.connections.values().map(Parts::pending_bytes).sum::<usize>();
         if message.is_none() && pending() > PENDING_MAX_MIB << 20 {
-            return Err(format!("incomplete messages exceed the limit of {PENDING_MAX_MIB} MiB").into());
+            return Err(
+                format!("incomplete messages exceed the limit of {PENDING_MAX_MIB} MiB").into()
+            );
         }
         Ok(message)
     }

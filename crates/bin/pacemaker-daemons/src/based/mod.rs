@@ -86,7 +86,7 @@ fn serve(args: ServeOptions) -> ExitCode {
             host::log::say("main", Level::Warning, &warning);
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker CIB manager");
-        start::core(now, &args, &environment).map_err(|error| error.to_string())
+        Ok(start::core(now, &args, &environment)?)
     })
 }
 

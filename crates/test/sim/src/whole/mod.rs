@@ -181,7 +181,7 @@ impl Users for Root {
 struct Names;
 
 impl attrd::Patterns for Names {
-    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, String> {
+    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, attrd::PatternError> {
         Ok(names.iter().map(|name| *name == pattern).collect())
     }
 }

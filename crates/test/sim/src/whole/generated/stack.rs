@@ -110,7 +110,7 @@ impl GeneratedStack {
 struct Regexes;
 
 impl attrd::Patterns for Regexes {
-    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, String> {
+    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, attrd::PatternError> {
         let regex =
             system_libs::regex::Regex::new(pattern, false).map_err(|error| error.to_string())?;
         Ok(names.iter().map(|name| regex.matches(name)).collect())
