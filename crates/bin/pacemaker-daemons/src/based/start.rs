@@ -1,6 +1,5 @@
 //! Builds the core's configuration from the command line, the environment and the installed files.
 
-use std::error::Error;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
@@ -26,7 +25,7 @@ pub(crate) enum StartError {
     #[error("cannot read /dev/urandom: {0}")]
     Random(io::Error),
     #[error("{0}")]
-    NoClusterUser(Box<dyn Error>),
+    NoClusterUser(host::BoxError),
 }
 
 /// Creates the core, and the encoding of its configuration for flight recordings.
