@@ -12,7 +12,7 @@ use crate::link::{self, Link, Reading};
 use crate::logging::Logging;
 use crate::nozzle::Nozzle;
 use crate::quorum::{self, Quorum};
-use crate::schema::Document;
+use crate::parser::Document;
 use crate::system::System;
 use crate::timing::Timing;
 use crate::totem::{self, Totem, Transport};

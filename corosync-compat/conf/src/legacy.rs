@@ -2,7 +2,7 @@
 
 use crate::grammar::{Step, What};
 use crate::link;
-use crate::schema::Document;
+use crate::parser::Document;
 
 /// A plugin of 1.x: `service { name: … ver: … }`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

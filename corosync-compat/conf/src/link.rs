@@ -6,7 +6,7 @@ use sansio::cluster::Node;
 use services::cmap::Value;
 
 use crate::host::{Host, IpVersion};
-use crate::schema::Document;
+use crate::parser::Document;
 use crate::totem::Transport;
 use crate::{Keys, Kind, Refused};
 

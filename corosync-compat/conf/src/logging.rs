@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::schema::Document;
+use crate::parser::Document;
 use crate::{Keys, Kind, Refused};
 
 /// How important a message is, as syslog counts.

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use sansio::cluster::Node;
 
-use crate::schema::Document;
+use crate::parser::Document;
 
 const DEFAULT_MAC: &str = "54:54:01:00:00:00";
 /// `IFNAMSIZ` without the NUL.

@@ -2,7 +2,7 @@
 
 use crate::legacy::Legacy;
 use crate::link::Link;
-use crate::schema::Document;
+use crate::parser::Document;
 use crate::{Keys, Kind, Refused};
 
 /// How many votes there should be.

@@ -4,7 +4,7 @@ use std::fmt;
 
 use services::cmap::Value;
 
-use crate::schema::Document;
+use crate::parser::Document;
 use crate::{Kind, Refused};
 
 /// Shortest key, in bytes.

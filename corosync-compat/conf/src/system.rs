@@ -1,6 +1,6 @@
 //! The system section: how the daemon runs.
 
-use crate::schema::Document;
+use crate::parser::Document;
 use crate::{Kind, Refused};
 
 /// What local connections are made of.

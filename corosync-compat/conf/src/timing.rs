@@ -2,7 +2,7 @@
 
 use services::cmap::Value;
 
-use crate::schema::Document;
+use crate::parser::Document;
 use crate::{Keys, Kind, Refused};
 
 /// Timers in milliseconds, and limits. What is not set is computed [CONF-7].

@@ -2,7 +2,7 @@
 
 use crate::host::IpVersion;
 use crate::legacy::Legacy;
-use crate::schema::Document;
+use crate::parser::Document;
 use crate::secrets::KeySource;
 use crate::timing::Timing;
 use crate::{Kind, Refused};

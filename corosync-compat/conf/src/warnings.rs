@@ -8,7 +8,7 @@ use crate::LocalNode;
 use crate::legacy::Legacy;
 use crate::link::Link;
 use crate::quorum::{Expected, Quorum};
-use crate::schema::Document;
+use crate::parser::Document;
 use crate::totem::{Cipher, Hash, Secauth, Totem, Transport};
 
 pub(crate) fn warnings(

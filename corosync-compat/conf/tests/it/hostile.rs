@@ -1,6 +1,6 @@
 //! Texts that nobody means well with: the fuzz corpus, mutations of it, and sizes.
 
-use corosync_conf::verdict::Verdict;
+use corosync_conf::report::Verdict;
 use corosync_conf::{Config, Files, Refused, configure, read, startable};
 use sansio::Rng;
 

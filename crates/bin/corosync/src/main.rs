@@ -8,9 +8,9 @@ mod arguments;
 mod boot;
 mod knet_keys;
 mod logs;
-mod machine;
+mod host_info;
 mod protection;
-mod reading;
+mod config_files;
 mod resolver;
 mod sockets;
 mod zero_copy;
@@ -81,7 +81,7 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let (reading, skipped_files) = match reading::read(&file) {
+    let (reading, skipped_files) = match config_files::read(&file) {
         Ok(read) => read,
         Err(why) => return fail(&logs::unset(), exit::CONFIGURATION, &why),
     };
@@ -101,7 +101,7 @@ fn main() -> ExitCode {
     }
     if test {
         let mut lines: Vec<_> = config.warnings.iter().map(|w| (Level::Warning, &**w)).collect();
-        lines.push((Level::Notice, corosync_conf::verdict::EXITING));
+        lines.push((Level::Notice, corosync_conf::report::EXITING));
         host::say_once(&process(&config, true), "MAIN", &lines);
         return ExitCode::SUCCESS;
     }
@@ -313,7 +313,7 @@ fn service(name: &str, ipc_type: IpcType, allowed: &qb_ipc::UidGidTable) -> Serv
 fn reload(file: &Path, keys: KeyStore, totem: Totem) -> host::ReadConfig {
     let file = file.to_path_buf();
     Arc::new(move |logs| {
-        let (mut reading, skipped_files) = reading::read(&file)?;
+        let (mut reading, skipped_files) = config_files::read(&file)?;
         skipped_files.iter().for_each(|text| logs.say("CFG", Level::Warning, text));
         // Why it is refused the core says, which judges it again.
         let Ok((config, _)) = reading.config_beside(&totem) else { return Ok(reading.encode()) };

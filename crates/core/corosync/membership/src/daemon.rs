@@ -1,5 +1,10 @@
 //! The core: its state, and which part handles each input.
 
+pub(crate) mod reconfigure;
+mod routing;
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::time::Duration;
@@ -17,7 +22,7 @@ use totem::Totem;
 use crate::config::Setup;
 use crate::fast_failover::FastFailover;
 use crate::kronosnet::Kronosnet;
-use crate::map::Map;
+use crate::cmap::Map;
 use crate::reload::Reloads;
 use crate::stats::{Counts, Seen};
 use crate::translate::Routes;

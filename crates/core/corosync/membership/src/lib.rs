@@ -23,25 +23,21 @@ mod addressee;
 mod config;
 mod daemon;
 mod fast_failover;
-mod flow;
 mod foreign;
 mod kronosnet;
-mod map;
+mod cmap;
 mod plugin;
-mod reading;
+mod config_source;
 mod record;
 mod reload;
-mod says;
-mod settings;
+mod log_lines;
 mod stats;
-#[cfg(test)]
-mod tests;
 mod translate;
 
 pub use config::{Setup, VOTES_FILE, ring_id_file};
 pub use daemon::{Membership, Timer};
-pub use reading::Reading;
-pub use settings::LogSettings;
+pub use config_source::Reading;
+pub use daemon::reconfigure::LogSettings;
 
 /// The mistakes that can be planted here.
 pub const MUTANTS: &[&str] = &["CRYPT-11/remove", "CRYPT-11/weaken"];

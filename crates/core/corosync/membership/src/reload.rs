@@ -14,7 +14,7 @@ use sansio::{Core, Mono, Now};
 use services::cfg::ballot::Round;
 use services::cmap::Value;
 
-use crate::{Membership, Reading, says};
+use crate::{Membership, Reading, log_lines};
 
 /// What a tool waits for: 1 while a reload is under way.
 const IN_PROGRESS: [&str; 2] =
@@ -199,8 +199,8 @@ impl Membership {
                 self.log("CFG", Level::Warning, warning);
             }
         }
-        let (joined, left) = (says::of_first_link(&config, &plan.joined), plan.left);
-        let left = says::of_first_link(&self.config, &left);
+        let (joined, left) = (log_lines::of_first_link(&config, &plan.joined), plan.left);
+        let left = log_lines::of_first_link(&self.config, &left);
         if plan.changes_protection {
             self.begin_key_change(now);
         }

@@ -1,6 +1,6 @@
 //! The ring over knet: passes datagrams between totem and the links, and applies reloads to them.
 
-mod keys;
+mod key_change;
 mod nozzle;
 mod settings;
 mod sockets;

@@ -6,7 +6,7 @@ use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Level, Output, Who}
 use sansio::observe::Event;
 use sansio::{Core, Mono, NoJob, Now, run_due, step};
 
-use super::*;
+use crate::*;
 use crate::stats::Seen;
 
 mod fast_failover;

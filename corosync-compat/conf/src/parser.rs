@@ -11,10 +11,10 @@ use crate::legacy::{self, Service};
 use crate::totem::Totem;
 use crate::{Host, Keys, Kind, Refused, number, reload};
 
-mod collect;
+mod sections;
 mod item;
 
-use collect::{Interface, Subsystem};
+use sections::{Interface, Subsystem};
 
 /// A file's name and contents.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Every option that the parser knows has an entry in a man page.
 
-use super::{collect, item};
+use super::{item, sections};
 use crate::known;
 
 const COROSYNC_CONF: &str = include_str!("../../../../packaging/man/corosync.conf.5");
@@ -25,8 +25,8 @@ fn corosync_conf_5_has_every_option() {
     };
     check("TOTEM SECTION", &known::TOTEM_U32);
     check("TOTEM SECTION", &known::TOTEM_OTHER);
-    check("INTERFACE SUBSECTION", &collect::NUMBERS.map(|(name, _)| name));
-    check("INTERFACE SUBSECTION", &collect::TEXTS);
+    check("INTERFACE SUBSECTION", &sections::NUMBERS.map(|(name, _)| name));
+    check("INTERFACE SUBSECTION", &sections::TEXTS);
     check("NODELIST SECTION", &known::NODE);
     check("LOGGING SECTION", &known::LOGGING);
     check("SYSTEM SECTION", &known::SYSTEM);

@@ -19,7 +19,7 @@ use totem::{Class, ExitReason, QueueLevel};
 
 use crate::daemon::{EXIT_KILLED, EXIT_NOT_STORED, Writer};
 use crate::kronosnet::Kronosnet;
-use crate::map::Reaction;
+use crate::cmap::Reaction;
 use crate::{Membership, addressee, translate};
 
 /// The only message whose sender and source are surely the same node.

@@ -6,7 +6,7 @@ use std::path::Path;
 use corosync_conf::{Files, Text, Wanted};
 use membership::Reading;
 
-use crate::{machine, resolver};
+use crate::{host_info, resolver};
 
 /// Nobody writes a longer configuration; a device would never end.
 const MAX_LEN: u64 = 1 << 20;
@@ -19,7 +19,7 @@ pub(crate) fn read(file: &Path) -> Result<(Reading, Vec<String>), String> {
     let (uidgid, mut skipped) = folder(&file.with_file_name("uidgid.d"));
     let (service, skipped_services) = folder(&file.with_file_name("service.d"));
     let files = Files { main, uidgid, service };
-    let mut host = machine::look_up(&Wanted::of(&files));
+    let mut host = host_info::look_up(&Wanted::of(&files));
     // The caller reports a syntax error, which need not wait for the resolver.
     if let Ok(document) = corosync_conf::read(&files, &host) {
         // In a configuration of 1.x, service.d decides on quorum and encryption.
