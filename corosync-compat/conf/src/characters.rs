@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::Text;
+use crate::files::SourceFile;
 
 /// Keys that accept any value upstream, and on which all nodes must agree. Repairing one in a
 /// file that upstream starts with would separate this node from its upstream peers.
@@ -16,7 +16,7 @@ const SHARED_KEYS: [&str; 5] =
 /// The value of this key is a secret, so it is never changed or described.
 const SECRET_KEY: &str = "key";
 /// How many lines one warning lists.
-const LISTED_LINES: usize = 5;
+const MAX_LISTED_LINES: usize = 5;
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A file that is ready for the grammar.
@@ -31,16 +31,16 @@ pub(crate) struct CleanText {
 pub(crate) struct UnusualCharacters(BTreeMap<u32, Character>);
 
 /// Decodes a file and repairs its invisible characters.
-pub(crate) fn clean(text: &Text) -> CleanText {
-    let bytes = decode(&text.bytes);
-    let mut pass = Pass::run(&bytes, &SHARED_KEYS);
+pub(crate) fn clean(source: &SourceFile) -> CleanText {
+    let bytes = decode(&source.bytes);
+    let mut pass = RepairPass::run(&bytes, &SHARED_KEYS);
     // Upstream cannot read a file that needs repairs, so no upstream peer depends on its values.
     if !pass.repaired.0.is_empty() {
-        pass = Pass::run(&bytes, &[]);
+        pass = RepairPass::run(&bytes, &[]);
     }
-    let file = &text.name;
+    let file = &source.name;
     let mut warnings = Vec::new();
-    if utf16_unit_reader(&text.bytes).is_some() {
+    if utf16_unit_reader(&source.bytes).is_some() {
         warnings.push(format!("{file}: the file is encoded in UTF-16; save it as UTF-8"));
     }
     if let Some(list) = pass.repaired.list_misleading() {
@@ -107,7 +107,7 @@ impl UnusualCharacters {
     }
 
     fn list_misleading(&self) -> Option<String> {
-        let listed = self.misleading().take(LISTED_LINES);
+        let listed = self.misleading().take(MAX_LISTED_LINES);
         let mut items: Vec<String> =
             listed.map(|(line, character)| format!("{character} in line {line}")).collect();
         let more = self.misleading().count() - items.len();
@@ -118,15 +118,15 @@ impl UnusualCharacters {
     }
 }
 
-/// One pass over a file.
+/// One pass over a file, which copies it and repairs what it may.
 #[derive(Default)]
-struct Pass {
+struct RepairPass {
     output: Vec<u8>,
     repaired: UnusualCharacters,
     remaining: UnusualCharacters,
 }
 
-impl Pass {
+impl RepairPass {
     /// The values of `literal_keys` are not repaired.
     fn run(text: &[u8], literal_keys: &[&str]) -> Self {
         let mut pass = Self::default();

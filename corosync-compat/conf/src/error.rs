@@ -1,75 +1,79 @@
-//! Why a configuration is not taken.
+//! The error for a configuration that is refused.
 
 use std::fmt;
 
-/// Which part refused it; decides the exit code and the words around the reason.
+/// The class of an error. It selects the exit status and the prefix of upstream's message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// A line that cannot be read.
+pub enum ErrorKind {
+    /// A line cannot be parsed, or a value has the wrong type.
     Syntax,
-    /// A value of the logging section.
+    /// A value in the `logging` section is invalid.
     Logging,
-    /// A value that makes no cluster.
+    /// The `totem` section or the nodelist does not describe a working cluster.
     Totem,
-    /// The same, where the reference prints the reason alone.
-    Plain,
-    /// The service votequorum does not start like this.
+    /// Like `Totem`, for the errors that upstream prints without a prefix.
+    Unprefixed,
+    /// Votequorum cannot start with the `quorum` section.
     Quorum,
-    /// Corosync would run on it, we do not yet.
-    NotBuilt,
+    /// Upstream accepts the configuration, but Systole does not implement it.
+    Unsupported,
 }
 
-/// A configuration that was refused.
+/// Why a configuration is refused, and where.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refused {
-    /// Who refused it.
-    pub kind: Kind,
-    /// The file.
+pub struct ConfigError {
+    pub kind: ErrorKind,
     pub file: String,
-    /// The line, from 1, where one can be blamed.
+    /// The line number, from 1, if one line is at fault.
     pub line: Option<u32>,
-    /// Why, in the reference's words where it has some.
+    /// The message, which is upstream's if upstream has the same check.
     pub reason: String,
-    /// An unusual character in the file that may be the cause.
+    /// A likely cause that `reason` does not name, such as an invisible character.
     pub hint: Option<String>,
 }
 
-impl Refused {
-    /// What the reference prints, without what we add to it.
+impl ConfigError {
+    /// The message as upstream prints it. `Display` adds the location and the hint.
+    #[deprecated = "later:reference_text=upstream_text"]
     pub fn reference_text(&self) -> String {
         let Self { file, reason, .. } = self;
         match self.kind {
-            Kind::Syntax => format!("parser error: {file}:{}: {reason}", self.line.unwrap_or(0)),
-            Kind::Logging => format!("parse error in config: {reason}."),
-            Kind::Totem => format!("parse error in config: {reason}"),
-            Kind::Plain | Kind::Quorum | Kind::NotBuilt => reason.clone(),
+            ErrorKind::Syntax => {
+                format!("parser error: {file}:{}: {reason}", self.line.unwrap_or(0))
+            }
+            ErrorKind::Logging => format!("parse error in config: {reason}."),
+            ErrorKind::Totem => format!("parse error in config: {reason}"),
+            ErrorKind::Unprefixed | ErrorKind::Quorum | ErrorKind::Unsupported => reason.clone(),
         }
     }
 
-    /// What a daemon logs that goes on without it.
-    pub fn at_reload(&self) -> String {
-        let said = match self.kind {
-            Kind::Syntax => "Unable to reload config file",
+    /// The line that a running daemon logs when this error makes a reload fail.
+    pub fn reload_text(&self) -> String {
+        let prefix = match self.kind {
+            ErrorKind::Syntax => "Unable to reload config file",
             _ => "Configuration is not valid",
         };
-        format!("{said}: {self}")
+        format!("{prefix}: {self}")
     }
 
-    /// The exit code of the daemon that was started with it.
+    /// The exit status of a daemon that cannot start because of this error.
     pub fn exit_code(&self) -> u8 {
         match self.kind {
-            Kind::Logging => 7,
-            Kind::Syntax | Kind::Totem | Kind::Plain | Kind::NotBuilt => 8,
-            Kind::Quorum => 20,
+            ErrorKind::Logging => 7,
+            ErrorKind::Syntax
+            | ErrorKind::Totem
+            | ErrorKind::Unprefixed
+            | ErrorKind::Unsupported => 8,
+            ErrorKind::Quorum => 20,
         }
     }
 }
 
-impl fmt::Display for Refused {
+impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.reference_text())?;
         match (self.kind, self.line) {
-            (Kind::Syntax, _) => {}
+            (ErrorKind::Syntax, _) => {}
             (_, Some(line)) => write!(f, " ({}:{line})", self.file)?,
             (_, None) => write!(f, " ({})", self.file)?,
         }
@@ -77,4 +81,4 @@ impl fmt::Display for Refused {
     }
 }
 
-impl std::error::Error for Refused {}
+impl std::error::Error for ConfigError {}

@@ -1,68 +1,95 @@
-//! Lines, sections and items.
+//! Splits a file into statements.
 //!
-//! A line opens a section (`name {`), closes one (`}`), gives a key a value
-//! (`key: value`), is empty or a comment. The first `{` of a line makes it a
-//! section and the first `:` an item, in this order of precedence [CONF-1].
+//! A line opens a section (`name {`), closes one (`}`), sets a key (`key: value`), or is empty or a
+//! comment. A line that contains `{` opens a section even if it also contains `:` [CONF-1].
 
 use services::cmap::name;
 
-/// Longest line, in bytes, without its end.
-const MAX_LINE: usize = 510;
+/// The longest line, in bytes, without its newline.
+const MAX_LINE_LEN: usize = 510;
 
-/// What a line means.
+/// A line that is neither empty nor a comment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Step {
+pub(crate) struct Statement {
     pub(crate) line: u32,
-    pub(crate) what: What,
+    pub(crate) kind: StatementKind,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum What {
-    /// A section begins; its whole path.
-    Open { path: String },
-    /// The section ends.
-    Close { path: String },
-    /// A key is given a value.
-    Item { path: String, key: String, value: Vec<u8> },
+pub(crate) enum StatementKind {
+    /// `path` is the section's name, after those of the sections that contain it.
+    Open {
+        path: String,
+    },
+    Close {
+        path: String,
+    },
+    Item {
+        path: String,
+        key: String,
+        value: Vec<u8>,
+    },
 }
 
-/// A line that means nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct BadLine {
     pub(crate) line: u32,
-    pub(crate) reason: &'static str,
+    pub(crate) error: GrammarError,
 }
 
-/// Splits a text into its steps. What follows a step that is refused is not
-/// looked at, so the steps before a bad line come with it.
-pub(crate) fn steps(text: &[u8]) -> (Vec<Step>, Option<BadLine>) {
+/// Why a line is malformed. The messages are upstream's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum GrammarError {
+    #[error("Line too long")]
+    LineTooLong,
+    #[error("Line is not opening or closing section or key value")]
+    NotAStatement,
+    #[error("Missing section name before opening bracket '{{'")]
+    MissingSectionName,
+    #[error("Extra characters after opening bracket '{{'")]
+    TextAfterOpeningBrace,
+    #[error("Extra characters before or after closing bracket '}}'")]
+    TextAroundClosingBrace,
+    #[error("Missing closing brace")]
+    MissingClosingBrace,
+    #[error("Unexpected closing brace")]
+    UnexpectedClosingBrace,
+    #[error("Start of section makes total cmap path too long")]
+    SectionPathTooLong,
+    #[error("New key makes total cmap path too long")]
+    KeyPathTooLong,
+}
+
+/// Returns the statements up to the first malformed line, and that line. The caller handles the
+/// statements first, because an error in one of them comes earlier in the file.
+pub(crate) fn statements(text: &[u8]) -> (Vec<Statement>, Option<BadLine>) {
     let mut splitter = Splitter::default();
     let mut rest = text;
     while !rest.is_empty() {
         splitter.line += 1;
         let end = rest.iter().position(|b| *b == b'\n');
-        let (line, is_ended) = (&rest[..end.unwrap_or(rest.len())], end.is_some());
+        let (line, has_newline) = (&rest[..end.unwrap_or(rest.len())], end.is_some());
         rest = end.map_or(&[], |end| &rest[end + 1..]);
-        if let Err(reason) = splitter.take(line, is_ended) {
-            return (splitter.steps, Some(BadLine { line: splitter.line, reason }));
+        if let Err(error) = splitter.add_line(line, has_newline) {
+            return (splitter.statements, Some(BadLine { line: splitter.line, error }));
         }
     }
     let bad = (!splitter.open.is_empty())
-        .then_some(BadLine { line: splitter.line, reason: "Missing closing brace" });
-    (splitter.steps, bad)
+        .then_some(BadLine { line: splitter.line, error: GrammarError::MissingClosingBrace });
+    (splitter.statements, bad)
 }
 
 #[derive(Default)]
 struct Splitter {
     line: u32,
-    /// The paths of the sections that are open.
+    /// The paths of the open sections, the innermost last.
     open: Vec<String>,
-    steps: Vec<Step>,
+    statements: Vec<Statement>,
 }
 
 impl Splitter {
-    fn take(&mut self, line: &[u8], is_ended: bool) -> Result<(), &'static str> {
-        let line = before_nul(line, is_ended)?;
+    fn add_line(&mut self, line: &[u8], has_newline: bool) -> Result<(), GrammarError> {
+        let line = before_nul(line, has_newline)?;
         let line = line.strip_suffix(b"\r").unwrap_or(line);
         let line = trim_end(line);
         if matches!(trim_start(line).first(), None | Some(b'#')) {
@@ -75,43 +102,43 @@ impl Splitter {
         } else if line.contains(&b'}') {
             self.close(line)
         } else {
-            Err("Line is not opening or closing section or key value")
+            Err(GrammarError::NotAStatement)
         }
     }
 
-    fn open(&mut self, before: &[u8], after: &[u8]) -> Result<(), &'static str> {
+    fn open(&mut self, before: &[u8], after: &[u8]) -> Result<(), GrammarError> {
         let section = trim_name(before);
         if section.is_empty() {
-            return Err("Missing section name before opening bracket '{'");
+            return Err(GrammarError::MissingSectionName);
         }
         if !trim(after).is_empty() {
-            return Err("Extra characters after opening bracket '{'");
+            return Err(GrammarError::TextAfterOpeningBrace);
         }
-        let path = self.below(section).ok_or("Start of section makes total cmap path too long")?;
+        let path = self.path_of(section).ok_or(GrammarError::SectionPathTooLong)?;
         self.open.push(path.clone());
-        self.push(What::Open { path });
+        self.push(StatementKind::Open { path });
         Ok(())
     }
 
-    fn item(&mut self, key: &[u8], value: &[u8]) -> Result<(), &'static str> {
+    fn item(&mut self, key: &[u8], value: &[u8]) -> Result<(), GrammarError> {
         let key = trim_name(key);
-        let path = self.below(key).ok_or("New key makes total cmap path too long")?;
+        let path = self.path_of(key).ok_or(GrammarError::KeyPathTooLong)?;
         let key = String::from_utf8_lossy(key).into_owned();
-        self.push(What::Item { path, key, value: trim(value).to_vec() });
+        self.push(StatementKind::Item { path, key, value: trim(value).to_vec() });
         Ok(())
     }
 
-    fn close(&mut self, line: &[u8]) -> Result<(), &'static str> {
+    fn close(&mut self, line: &[u8]) -> Result<(), GrammarError> {
         if trim(line) != b"}" {
-            return Err("Extra characters before or after closing bracket '}'");
+            return Err(GrammarError::TextAroundClosingBrace);
         }
-        let path = self.open.pop().ok_or("Unexpected closing brace")?;
-        self.push(What::Close { path });
+        let path = self.open.pop().ok_or(GrammarError::UnexpectedClosingBrace)?;
+        self.push(StatementKind::Close { path });
         Ok(())
     }
 
-    /// The path of `name` in the section that is open; None when it is too long.
-    fn below(&self, name: &[u8]) -> Option<String> {
+    /// The path of `name` in the innermost open section. `None` if it is too long for a cmap key.
+    fn path_of(&self, name: &[u8]) -> Option<String> {
         let parent = self.open.last().map_or("", String::as_str);
         if parent.len() + name.len() + 1 >= name::MAX_LEN {
             return None;
@@ -120,19 +147,20 @@ impl Splitter {
         Some(if parent.is_empty() { name.into_owned() } else { format!("{parent}.{name}") })
     }
 
-    fn push(&mut self, what: What) {
-        self.steps.push(Step { line: self.line, what });
+    fn push(&mut self, kind: StatementKind) {
+        self.statements.push(Statement { line: self.line, kind });
     }
 }
 
-/// The reference reads lines as C strings into 512 bytes.
-fn before_nul(line: &[u8], is_ended: bool) -> Result<&[u8], &'static str> {
-    let too_long = Err("Line too long");
+/// Upstream reads each line as a C string into 512 bytes. A NUL therefore ends the line and hides
+/// its newline, which makes the line look too long.
+fn before_nul(line: &[u8], has_newline: bool) -> Result<&[u8], GrammarError> {
+    let too_long = Err(GrammarError::LineTooLong);
     match line.iter().position(|b| *b == 0) {
         Some(0) => Ok(&[]),
-        Some(_) if is_ended => too_long,
+        Some(_) if has_newline => too_long,
         Some(nul) => Ok(&line[..nul]),
-        None if line.len() > MAX_LINE => too_long,
+        None if line.len() > MAX_LINE_LEN => too_long,
         None => Ok(line),
     }
 }
@@ -158,8 +186,8 @@ fn trim(text: &[u8]) -> &[u8] {
     trim_end(trim_start(text))
 }
 
-/// A name may be followed by blanks, colons and braces, which do not belong to
-/// it; its first character always does.
+/// Removes blanks around a name, and colons and braces after it. The first character always
+/// remains.
 fn trim_name(text: &[u8]) -> &[u8] {
     let text = trim_start(text);
     let is_trailing = |b: &u8| is_blank(*b) || *b == b':' || *b == b'{';

@@ -1,95 +1,93 @@
-//! What the host knows: names, addresses, users.
+//! The facts about the host that a configuration depends on, and the search for the local node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use crate::grammar::{self, What};
-use crate::{Files, Keys, characters, link};
+use crate::characters;
+use crate::files::Files;
+use crate::grammar::{self, StatementKind};
+use crate::keys::Keys;
+use crate::options::address_link;
 
-/// What the configuration is read against; all of it plain data, so that a
-/// recording has it.
+/// The facts about the local host. The caller looks them up, and they are plain data so that a
+/// recording can contain them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Host {
-    /// `uname -n`.
+    /// The output of `uname -n`.
     pub nodename: String,
-    /// The addresses of its interfaces, in the kernel's order.
+    /// The addresses of the host's interfaces, in the kernel's order.
     pub interfaces: Vec<Interface>,
-    /// What the resolver says of the host names that were looked up, in its order.
+    /// The addresses of the host names that were looked up, in the resolver's order.
     pub addresses: BTreeMap<String, Vec<IpAddr>>,
-    /// The numbers of the users in [`Wanted::users`] that exist.
+    /// The IDs of those users in [`AccountNames::users`] that exist.
     pub users: BTreeMap<String, u32>,
-    /// The numbers of the groups in [`Wanted::groups`] that exist.
+    /// The IDs of those groups in [`AccountNames::groups`] that exist.
     pub groups: BTreeMap<String, u32>,
-    /// What starts and stops its services.
     pub service_manager: Option<ServiceManager>,
 }
 
 /// A program that starts and stops services.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServiceManager {
-    /// Its absolute path: `systemctl`, `service`, `invoke-rc.d`, or the init script.
+    /// The absolute path of `systemctl`, `service`, `invoke-rc.d` or the init script.
     pub program: String,
 }
 
 /// An address of the host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interface {
-    /// The address.
     pub address: IpAddr,
-    /// How many of its bits name the network.
+    /// The length of the network prefix, in bits.
     pub prefix_len: u8,
-    /// The name that the resolver has for it.
+    /// The result of a reverse lookup of the address, if the caller made one.
     pub name: Option<String>,
 }
 
-/// The users and groups that the texts name and the shell is to look up.
+/// The users and groups that the files name. The caller looks them up before it parses the files.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Wanted=AccountNames"]
 pub struct Wanted {
-    /// Users by name.
     pub users: BTreeSet<String>,
-    /// Groups by name.
     pub groups: BTreeSet<String>,
 }
 
-/// Which families of addresses count, and which comes first.
+/// The value of `ip_version`: the address families to which host names are resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IpVersion {
-    /// IPv4 only.
     V4,
-    /// IPv6 only.
     V6,
-    /// IPv6, else IPv4.
+    /// IPv6 if the name has such an address, and otherwise IPv4.
     V6V4,
-    /// IPv4, else IPv6.
+    /// IPv4 if the name has such an address, and otherwise IPv6.
     V4V6,
 }
 
 impl ServiceManager {
-    /// The arguments by which it does `verb` to a service.
-    pub fn arguments(&self, service: &str, verb: &str) -> Vec<String> {
+    /// The arguments for an action, such as `start` or `stop`, on a service.
+    pub fn arguments(&self, service: &str, action: &str) -> Vec<String> {
         match self.program.rsplit('/').next().unwrap_or_default() {
-            "systemctl" => vec![verb.to_owned(), format!("{service}.service")],
-            "service" | "invoke-rc.d" => vec![service.to_owned(), verb.to_owned()],
-            _ => vec![verb.to_owned()],
+            "systemctl" => vec![action.to_owned(), format!("{service}.service")],
+            "service" | "invoke-rc.d" => vec![service.to_owned(), action.to_owned()],
+            _ => vec![action.to_owned()],
         }
     }
 }
 
 impl Wanted {
-    /// What these texts name, whether or not they will be taken.
+    /// Collects the names, even from files that the parser will refuse.
     pub fn of(files: &Files) -> Self {
-        let mut wanted = Self::default();
-        for text in std::iter::once(&files.main).chain(&files.uidgid) {
-            for step in grammar::steps(&characters::clean(text).bytes).0 {
-                if let What::Item { path, value, .. } = step.what {
-                    wanted.take(&path, &String::from_utf8_lossy(&value));
+        let mut accounts = Self::default();
+        for file in std::iter::once(&files.main).chain(&files.uidgid) {
+            for statement in grammar::statements(&characters::clean(file).bytes).0 {
+                if let StatementKind::Item { path, value, .. } = statement.kind {
+                    accounts.add(&path, &String::from_utf8_lossy(&value));
                 }
             }
         }
-        wanted
+        accounts
     }
 
-    fn take(&mut self, path: &str, value: &str) {
+    fn add(&mut self, path: &str, value: &str) {
         let names = if path == "uidgid.uid" {
             &mut self.users
         } else if path == "uidgid.gid" {
@@ -106,7 +104,7 @@ pub fn address_names(keys: &Keys) -> BTreeSet<String> {
     // A nodelist replaces bindnetaddr and the member list.
     let has_nodelist = keys.value("nodelist.node.0.ring0_addr").is_some();
     let of_nodes = keys.numbered("nodelist.node.");
-    let of_nodes = of_nodes.filter(|(_, item, _)| link::address_link(item).is_some());
+    let of_nodes = of_nodes.filter(|(_, item, _)| address_link(item).is_some());
     let of_interfaces = keys.numbered("totem.interface.").filter(|(_, item, _)| {
         let is_own_or_member = *item == "bindnetaddr" || item.starts_with("member.");
         *item == "mcastaddr" || is_own_or_member && !has_nodelist
@@ -144,19 +142,19 @@ impl Host {
         }
     }
 
-    fn has(&self, address: IpAddr) -> bool {
+    fn has_address(&self, address: IpAddr) -> bool {
         self.interfaces.iter().any(|i| i.address == address)
     }
 
-    /// Which node of the nodelist this host is [CONF-5].
+    /// The position of this host in the nodelist [CONF-5].
     pub fn local_position(&self, keys: &Keys) -> Option<u32> {
         self.position_by_nodename(keys)
             .or_else(|| self.position_by_interface(keys))
             .or_else(|| self.position_by_resolver(keys))
     }
 
-    /// The whole name of the host, then without one label after the other from
-    /// its end, then the first label against the first labels of the nodes.
+    /// Compares the host name with the nodes' names: first whole, then shortened label by label
+    /// from the end. Finally it compares only the first labels of both.
     fn position_by_nodename(&self, keys: &Keys) -> Option<u32> {
         let mut name = self.nodename.as_str();
         loop {
@@ -170,27 +168,29 @@ impl Host {
         }
     }
 
-    /// The names that the resolver has for the host's addresses, whole and up
-    /// to the first dot, then the addresses as they are written.
+    /// Compares the name of each of the host's addresses with the nodes' names: first whole, then
+    /// up to the first dot. Finally it compares the address itself as text.
     fn position_by_interface(&self, keys: &Keys) -> Option<u32> {
         self.interfaces.iter().find_map(|interface| {
-            let written = interface.address.to_string();
-            let name = interface.name.as_deref().unwrap_or(&written);
+            let numeric_text = interface.address.to_string();
+            let name = interface.name.as_deref().unwrap_or(&numeric_text);
             let whole = node_named(keys, name, false);
             let short = || node_named(keys, name.split_once('.')?.0, false);
-            let numeric = || interface.address.is_ipv4().then(|| node_named(keys, &written, false));
+            let numeric =
+                || interface.address.is_ipv4().then(|| node_named(keys, &numeric_text, false));
             whole.or_else(short).or_else(|| numeric().flatten())
         })
     }
 
-    /// The nodes' names and addresses, resolved and compared with the host's.
+    /// Resolves the nodes' names and addresses, and compares them with the host's addresses.
     fn position_by_resolver(&self, keys: &Keys) -> Option<u32> {
-        let is_here = |name: &str| self.all_addresses(name).into_iter().any(|a| self.has(a));
+        let is_here =
+            |name: &str| self.all_addresses(name).into_iter().any(|a| self.has_address(a));
         names(keys).find(|(_, name)| is_here(name)).map(|(position, _)| position)
     }
 
-    /// The host's address in a network as 1.x wrote it: with the bits of the
-    /// host set or not.
+    /// The host's address in the network that a 1.x `bindnetaddr` names. The host bits of `network`
+    /// may be set.
     pub fn address_in(&self, network: IpAddr) -> Option<IpAddr> {
         let exact = self.interfaces.iter().find(|i| i.address == network);
         let within = || self.interfaces.iter().find(|i| i.shares_network_with(network));
@@ -201,37 +201,38 @@ impl Host {
 impl Interface {
     fn shares_network_with(&self, other: IpAddr) -> bool {
         match (self.address, other) {
-            (IpAddr::V4(mine), IpAddr::V4(other)) => {
+            (IpAddr::V4(own), IpAddr::V4(other)) => {
                 let host_bits = 32 - u32::from(self.prefix_len.min(32));
-                (mine.to_bits() ^ other.to_bits()).checked_shr(host_bits).unwrap_or(0) == 0
+                (own.to_bits() ^ other.to_bits()).checked_shr(host_bits).unwrap_or(0) == 0
             }
-            (IpAddr::V6(mine), IpAddr::V6(other)) => {
+            (IpAddr::V6(own), IpAddr::V6(other)) => {
                 let host_bits = 128 - u32::from(self.prefix_len.min(128));
-                (mine.to_bits() ^ other.to_bits()).checked_shr(host_bits).unwrap_or(0) == 0
+                (own.to_bits() ^ other.to_bits()).checked_shr(host_bits).unwrap_or(0) == 0
             }
             _ => false,
         }
     }
 }
 
-/// The nodes' names and first addresses, in the order of their keys.
+/// The `name` and `ring0_addr` of each node with its position, in the order of their keys.
 fn names(keys: &Keys) -> impl Iterator<Item = (u32, &str)> {
     let names = keys.numbered("nodelist.node.");
     let names = names.filter(|(_, item, _)| *item == "name" || *item == "ring0_addr");
     names.filter_map(|(position, _, key)| Some((position, keys.text(key)?)))
 }
 
-fn node_named(keys: &Keys, wanted: &str, first_label_only: bool) -> Option<u32> {
-    let shown = |name| first_label(name, first_label_only);
-    names(keys).find(|(_, name)| shown(name) == wanted).map(|(position, _)| position)
+fn node_named(keys: &Keys, host_name: &str, first_label_only: bool) -> Option<u32> {
+    let compared = |name| first_label(name, first_label_only);
+    names(keys).find(|(_, name)| compared(name) == host_name).map(|(position, _)| position)
 }
 
 fn first_label(name: &str, only: bool) -> &str {
     if only { name.split('.').next().unwrap_or(name) } else { name }
 }
 
-/// An address that needs no resolver. Like the C library, IPv4 addresses may
-/// have fewer than four parts and be octal or hexadecimal.
+/// Parses a numeric address. As in the C library, an IPv4 address may have fewer than four parts,
+/// and these may be octal or hexadecimal.
+#[deprecated = "later:literal=parse_ip_literal"]
 pub fn literal(text: &str) -> Option<IpAddr> {
     let v6 = text.split_once('%').map_or(text, |(address, _scope)| address);
     let v6 = v6.parse::<Ipv6Addr>().ok().map(IpAddr::V6);

@@ -1,10 +1,10 @@
-//! The flat keys that a text becomes.
+//! The flat cmap keys into which a configuration is parsed.
 
 use std::collections::BTreeMap;
 
 use services::cmap::Value;
 
-/// Keys with their values and where they come from, in the order of their bytes.
+/// Keys with their values and the lines that set them, sorted bytewise as in cmap.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Keys {
     entries: BTreeMap<String, Entry>,
@@ -17,7 +17,7 @@ struct Entry {
 }
 
 impl FromIterator<(String, Value)> for Keys {
-    /// Keys that stand in no file: those of a running map.
+    /// Collects keys that have no line, such as those of a running daemon's cmap.
     fn from_iter<I: IntoIterator<Item = (String, Value)>>(keys: I) -> Self {
         let entry = |(key, value)| (key, Entry { value, line: None });
         Self { entries: keys.into_iter().map(entry).collect() }
@@ -25,52 +25,44 @@ impl FromIterator<(String, Value)> for Keys {
 }
 
 impl Keys {
-    /// Sets a key as a line of the file says.
-    pub(crate) fn put(&mut self, key: String, value: Value, line: u32) {
-        self.entries.insert(key, Entry { value, line: Some(line) });
-    }
-
-    /// Sets a key that was computed.
-    pub(crate) fn compute(&mut self, key: impl Into<String>, value: Value) {
+    /// Sets a key that does not come from a line of the file.
+    pub(crate) fn set_computed(&mut self, key: impl Into<String>, value: Value) {
         self.entries.insert(key.into(), Entry { value, line: None });
     }
 
-    /// Sets a key that was computed from what stands in a line.
-    pub(crate) fn derive(&mut self, key: String, value: Value, line: Option<u32>) {
+    /// Sets a key. `line` is the line that errors about the key refer to.
+    pub(crate) fn set(&mut self, key: String, value: Value, line: Option<u32>) {
         self.entries.insert(key, Entry { value, line });
     }
 
-    /// Takes a key away.
     pub(crate) fn remove(&mut self, key: &str) -> bool {
         self.entries.remove(key).is_some()
     }
 
-    /// A key's value.
     pub fn value(&self, key: &str) -> Option<&Value> {
         self.entries.get(key).map(|entry| &entry.value)
     }
 
-    /// The line that set a key; None for computed ones.
+    /// The line that set a key. `None` if the key is missing or computed.
     pub fn line(&self, key: &str) -> Option<u32> {
         self.entries.get(key)?.line
     }
 
-    /// A text key, when it is UTF-8.
+    /// The value of a text key, if it is valid UTF-8.
     pub fn text(&self, key: &str) -> Option<&str> {
         self.value(key)?.as_text()
     }
 
-    /// A `u32` key.
+    /// The value of a key that has the type `u32`.
     pub fn u32(&self, key: &str) -> Option<u32> {
         self.value(key)?.as_u32()
     }
 
-    /// A `u8` key.
+    /// The value of a key that has the type `u8`.
     pub fn u8(&self, key: &str) -> Option<u8> {
         self.value(key)?.as_u8()
     }
 
-    /// All keys and values, in order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
         self.entries.iter().map(|(key, entry)| (key.as_str(), &entry.value))
     }
@@ -87,7 +79,8 @@ impl Keys {
         below.map(|(key, entry)| (key.as_str(), &entry.value))
     }
 
-    /// Splits `PREFIX<number>.<rest>` keys below a prefix that ends in a dot.
+    /// The keys of the form `<prefix><number>.<name>`, each as its number, its name and the whole
+    /// key. `prefix` must end with a dot.
     pub(crate) fn numbered<'a>(
         &'a self,
         prefix: &'a str,

@@ -1,36 +1,40 @@
-//! corosync.conf.
+//! Parses and validates corosync.conf.
 //!
-//! Reads what Corosync 3.1 reads, to the same keys with the same types, and
-//! what 1.x read and 3.x no longer does. Nothing here touches a file or asks the
-//! operating system: the texts and what the host knows come in as data.
+//! A file that Corosync 3.1 accepts results in the same cmap keys, with the same types. The files of
+//! Corosync 1.x and 2.x, which version 3 refuses, are accepted too. This crate does no I/O: the
+//! caller passes in the contents of the files and the facts about the host.
 //!
 //! ```text
-//!  texts ── read ──> Keys ── configure(Host) ──> Config ── startable ──> the daemon runs on it
-//!              \                 │                  └── reload::plan(running, new)
-//!               wanted names ────┘
+//!  Files ── parse ──> Document ── configure ──> Config ── check_startable ──> the daemon starts
+//!             ▲                       ▲           └── reload::plan ──> changes to a running daemon
+//!             └──────── Host ─────────┘
 //! ```
 //!
-//! `docs/spec/config.md` numbers the requirements that the code cites.
+//! `options/table.rs` describes every option. `docs/spec/config.md` has the requirements that the
+//! code cites.
 //!
-//! Invariants: a text is refused with file, line where there is one, and
-//! reason, never with a panic; a [`Config`] has passed every check that does not
-//! need the outside world.
+//! No input causes a panic. An invalid configuration is refused with the file, the reason and, if
+//! one line is at fault, that line.
 
 mod characters;
+mod config;
 mod configure;
+mod document;
+mod error;
+mod files;
 mod grammar;
 pub mod host;
 mod keys;
-mod known;
 pub mod legacy;
 pub mod link;
 pub mod logging;
 pub mod nozzle;
 mod number;
-pub mod quorum;
-mod error;
-pub mod reload;
+mod options;
 mod parser;
+pub mod quorum;
+pub mod reload;
+pub mod report;
 pub mod secrets;
 mod startable;
 pub mod system;
@@ -38,13 +42,15 @@ pub mod system;
 mod testing;
 pub mod timing;
 pub mod totem;
-pub mod report;
 mod warnings;
 
 pub use characters::decode;
-pub use configure::{Config, LocalNode, NodeEntry, configure};
+pub use config::{Config, LocalNode, NodeEntry};
+pub use configure::configure;
+pub use document::{Document, PluginService};
+pub use error::{ConfigError, ErrorKind};
+pub use files::{Files, SourceFile};
 pub use host::{Host, Interface, Wanted};
 pub use keys::Keys;
-pub use error::{Kind, Refused};
-pub use parser::{Document, Files, Text, read};
+pub use parser::read;
 pub use startable::startable;

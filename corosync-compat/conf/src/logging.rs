@@ -1,47 +1,39 @@
-//! The logging section.
+//! The `logging` section.
 
 use std::collections::BTreeMap;
 
-use crate::parser::Document;
-use crate::{Keys, Kind, Refused};
+use crate::document::Document;
+use crate::error::{ConfigError, ErrorKind};
+use crate::keys::Keys;
+use crate::options::{self, OptionSpec};
 
-/// How important a message is, as syslog counts.
+/// A syslog priority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Priority {
-    /// The system is unusable.
     Emergency,
-    /// Somebody must act now.
     Alert,
-    /// Critical.
     Critical,
-    /// An error.
     Error,
-    /// A warning.
     Warning,
-    /// Normal but worth knowing.
     Notice,
-    /// Information.
     Info,
-    /// For who looks for a mistake.
     Debug,
 }
 
-/// What a subsystem says beyond its priority.
+/// The value of `debug`, which overrides the priorities.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Debug {
-    /// Nothing more.
+pub enum DebugLevel {
     #[default]
     Off,
-    /// Debug messages.
+    /// Debug messages are logged too.
     On,
-    /// These, and every function entered.
+    /// Debug and trace messages are logged too.
     Trace,
 }
 
-/// What stands before a message.
+/// The timestamp at the start of each line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Timestamp {
-    /// Nothing.
     Off,
     /// The time to the second.
     On,
@@ -50,41 +42,34 @@ pub enum Timestamp {
     HighResolution,
 }
 
-/// Where messages go and which; None: as the logger above has it.
+/// The destinations and priorities of the daemon or of one subsystem. In a subsystem, `None` means
+/// that the daemon's setting applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Logger {
-    /// To standard error.
     pub to_stderr: Option<bool>,
-    /// To a file.
     pub to_logfile: Option<bool>,
-    /// To syslog.
     pub to_syslog: Option<bool>,
-    /// The file.
     pub logfile: Option<String>,
-    /// What goes to the file.
+    /// The lowest priority that is written to the log file and to standard error.
     pub logfile_priority: Option<Priority>,
-    /// syslog's facility.
     pub syslog_facility: Option<String>,
-    /// What goes to syslog.
+    /// The lowest priority that is sent to syslog.
     pub syslog_priority: Option<Priority>,
-    /// Beyond these priorities.
-    pub debug: Debug,
+    pub debug: DebugLevel,
 }
 
-/// The logging section.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Logging {
-    /// Whether messages name their file and line.
+    /// Whether each line should name its source file and line.
     pub with_fileline: bool,
-    /// Whether messages name their function.
+    /// Whether each line should name its function.
     pub with_function: bool,
-    /// The time before each message.
     pub timestamp: Timestamp,
-    /// Whether the flight data are kept.
+    /// Whether the file asks for the flight recorder.
     pub blackbox: bool,
-    /// The daemon.
+    /// The settings of the daemon as a whole.
     pub main: Logger,
-    /// Its parts by name.
+    /// The settings of the `logger_subsys` sections, by subsystem.
     pub subsystems: BTreeMap<String, Logger>,
 }
 
@@ -105,136 +90,155 @@ const FACILITIES: [&str; 20] = [
     "uucp", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7",
 ];
 
-impl Logging {
-    /// Reads and checks the section.
-    ///
-    /// # Errors
-    /// A key has a value that means nothing.
-    pub fn of(document: &Document) -> Result<Self, Refused> {
-        let refuse = |bad: Bad| document.refuse(Kind::Logging, &bad.key, bad.reason);
-        Self::read(&document.keys).map_err(refuse)
-    }
+/// An invalid value in the `logging` section.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{problem}: {key} = {value}")]
+pub struct LoggingError {
+    key: String,
+    value: String,
+    problem: InvalidValue,
+}
 
-    /// Reads and checks the keys `logging.*` of a running map.
+/// The messages are upstream's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+enum InvalidValue {
+    /// Carries the option's name.
+    #[error("unknown value for {0}")]
+    Keyword(&'static str),
+    #[error("unknown syslog level specified")]
+    SyslogLevel,
+    #[error("unknown syslog priority specified")]
+    SyslogPriority,
+    #[error("unknown logfile priority specified")]
+    LogfilePriority,
+    #[error("unknown syslog facility specified")]
+    Facility,
+}
+
+impl Logging {
+    /// Reads and validates the section of a parsed file.
     ///
     /// # Errors
-    /// A key has a value that means nothing.
-    pub fn of_keys(keys: &Keys) -> Result<Self, String> {
-        Self::read(keys).map_err(|Bad { key, reason }| {
-            let value = keys.text(&key).unwrap_or_default();
-            format!("{reason}: {key} = {value}")
+    /// An option has an invalid value.
+    pub fn of(document: &Document) -> Result<Self, ConfigError> {
+        Self::of_keys(&document.keys).map_err(|error| {
+            document.error_at(ErrorKind::Logging, &error.key, error.problem.to_string())
         })
     }
 
-    fn read(keys: &Keys) -> Result<Self, Bad> {
-        let reader = Reader { keys, section: "logging".to_owned() };
-        let timestamp = match reader.text("timestamp") {
-            None | Some("hires") => Timestamp::HighResolution,
-            Some("on") => Timestamp::On,
-            Some("off") => Timestamp::Off,
-            Some(_) => return Err(reader.refuse("timestamp", "unknown value for timestamp")),
-        };
+    /// Reads and validates the keys below `logging.`, such as those of a running daemon's cmap.
+    ///
+    /// # Errors
+    /// An option has an invalid value.
+    pub fn of_keys(keys: &Keys) -> Result<Self, LoggingError> {
+        let reader = LoggerReader { keys, section: "logging".to_owned(), uses_defaults: true };
+        let timestamps =
+            [("hires", Timestamp::HighResolution), ("on", Timestamp::On), ("off", Timestamp::Off)];
+        let timestamp = reader.keyword(&options::TIMESTAMP, &timestamps)?.unwrap_or_default();
+        let is_on = |option| reader.keyword(option, &ON_OFF).map(Option::unwrap_or_default);
         let mut logging = Self {
-            with_fileline: reader.on_off("fileline")?.unwrap_or(false),
-            with_function: reader.on_off("function_name")?.unwrap_or(false),
+            with_fileline: is_on(&options::FILELINE)?,
+            with_function: is_on(&options::FUNCTION_NAME)?,
             timestamp,
-            blackbox: reader.on_off("blackbox")?.unwrap_or(true),
+            blackbox: is_on(&options::BLACKBOX)?,
             main: reader.logger()?,
             subsystems: BTreeMap::new(),
         };
-        let main = &mut logging.main;
-        main.to_stderr = main.to_stderr.or(Some(true));
-        main.to_syslog = main.to_syslog.or(Some(true));
-        main.to_logfile = main.to_logfile.or(Some(false));
-        main.syslog_priority = main.syslog_priority.or(Some(Priority::Info));
-        main.logfile_priority = main.logfile_priority.or(Some(Priority::Info));
         let prefix = "logging.logger_subsys.";
         for (key, _) in keys.with_prefix(prefix) {
             let Some((name, "subsys")) = key[prefix.len()..].split_once('.') else { continue };
-            let reader = Reader { keys, section: format!("{prefix}{name}") };
+            let section = format!("{prefix}{name}");
+            let reader = LoggerReader { keys, section, uses_defaults: false };
             logging.subsystems.insert(name.to_owned(), reader.logger()?);
         }
         Ok(logging)
     }
 }
 
-/// A key with a value that means nothing.
-struct Bad {
-    key: String,
-    reason: String,
-}
+const ON_OFF: [(&str, bool); 2] = [("on", true), ("off", false)];
+const ON_OFF_YES_NO: [(&str, bool); 4] =
+    [("on", true), ("off", false), ("yes", true), ("no", false)];
+const DEBUG_LEVELS: [(&str, DebugLevel); 3] =
+    [("off", DebugLevel::Off), ("on", DebugLevel::On), ("trace", DebugLevel::Trace)];
 
-struct Reader<'a> {
+/// Reads the options of the daemon or of one subsystem.
+struct LoggerReader<'a> {
     keys: &'a Keys,
+    /// The prefix of the keys, without the last dot.
     section: String,
+    /// False for a subsystem, which inherits what it does not set.
+    uses_defaults: bool,
 }
 
-impl Reader<'_> {
-    fn logger(&self) -> Result<Logger, Bad> {
-        let to_stderr = self.destination("to_stderr")?;
-        let to_syslog = self.destination("to_syslog")?;
+impl LoggerReader<'_> {
+    /// The options are validated in upstream's order.
+    fn logger(&self) -> Result<Logger, LoggingError> {
+        let to_stderr = self.keyword(&options::TO_STDERR, &ON_OFF_YES_NO)?;
+        let to_syslog = self.keyword(&options::TO_SYSLOG, &ON_OFF_YES_NO)?;
         let syslog_facility = self.facility()?;
-        let old_level = self.priority("syslog_level", "unknown syslog level specified")?;
-        let level = self.priority("syslog_priority", "unknown syslog priority specified")?;
-        let to_file = self.destination("to_file")?;
+        let level = self.priority(&options::SYSLOG_LEVEL, InvalidValue::SyslogLevel)?;
+        let priority = self.priority(&options::SYSLOG_PRIORITY, InvalidValue::SyslogPriority)?;
+        let to_file = self.keyword(&options::TO_FILE, &ON_OFF_YES_NO)?;
+        let to_logfile = self.keyword(&options::TO_LOGFILE, &ON_OFF_YES_NO)?;
+        // An option's old name counts only if its new name is not set.
+        let is_unset = |option| self.keys.value(&self.key(option)).is_none();
         Ok(Logger {
             to_stderr,
             to_syslog,
-            to_logfile: self.destination("to_logfile")?.or(to_file),
-            logfile: self.text("logfile").map(str::to_owned),
-            logfile_priority: {
-                self.priority("logfile_priority", "unknown logfile priority specified")?
-            },
+            to_logfile: to_file.filter(|_| is_unset(&options::TO_LOGFILE)).or(to_logfile),
+            logfile: self.text(&options::LOGFILE).map(str::to_owned),
+            logfile_priority: self
+                .priority(&options::LOGFILE_PRIORITY, InvalidValue::LogfilePriority)?,
             syslog_facility,
-            syslog_priority: level.or(old_level),
-            debug: match self.text("debug") {
-                None | Some("off") => Debug::Off,
-                Some("on") => Debug::On,
-                Some("trace") => Debug::Trace,
-                Some(_) => return Err(self.refuse("debug", "unknown value for debug")),
-            },
+            syslog_priority: level.filter(|_| is_unset(&options::SYSLOG_PRIORITY)).or(priority),
+            debug: self.keyword(&options::DEBUG, &DEBUG_LEVELS)?.unwrap_or_default(),
         })
     }
 
-    fn text(&self, key: &str) -> Option<&str> {
-        let value = self.keys.value(&format!("{}.{key}", self.section))?;
-        // What is no text is no known word either.
-        Some(value.as_text().unwrap_or("?"))
+    fn keyword<T: Copy>(
+        &self,
+        option: &OptionSpec,
+        meanings: &[(&str, T)],
+    ) -> Result<Option<T>, LoggingError> {
+        let Some(text) = self.text(option) else { return Ok(None) };
+        let found = meanings.iter().find(|(keyword, _)| *keyword == text);
+        let invalid = || self.error(option, InvalidValue::Keyword(option.name));
+        found.map(|(_, meaning)| Some(*meaning)).ok_or_else(invalid)
     }
 
-    fn on_off(&self, key: &str) -> Result<Option<bool>, Bad> {
-        match self.text(key) {
-            None => Ok(None),
-            Some("on") => Ok(Some(true)),
-            Some("off") => Ok(Some(false)),
-            Some(_) => Err(self.refuse(key, &format!("unknown value for {key}"))),
-        }
-    }
-
-    fn destination(&self, key: &str) -> Result<Option<bool>, Bad> {
-        match self.text(key) {
-            None => Ok(None),
-            Some("yes" | "on") => Ok(Some(true)),
-            Some("no" | "off") => Ok(Some(false)),
-            Some(_) => Err(self.refuse(key, &format!("unknown value for {key}"))),
-        }
-    }
-
-    fn priority(&self, key: &str, complaint: &str) -> Result<Option<Priority>, Bad> {
-        let Some(text) = self.text(key) else { return Ok(None) };
+    fn priority(
+        &self,
+        option: &OptionSpec,
+        problem: InvalidValue,
+    ) -> Result<Option<Priority>, LoggingError> {
+        let Some(text) = self.text(option) else { return Ok(None) };
         let found = PRIORITIES.iter().find(|(name, _)| name.eq_ignore_ascii_case(text));
-        found.map(|(_, priority)| Some(*priority)).ok_or_else(|| self.refuse(key, complaint))
+        found.map(|(_, priority)| Some(*priority)).ok_or_else(|| self.error(option, problem))
     }
 
-    fn facility(&self) -> Result<Option<String>, Bad> {
-        let Some(text) = self.text("syslog_facility") else { return Ok(None) };
+    fn facility(&self) -> Result<Option<String>, LoggingError> {
+        let Some(text) = self.text(&options::SYSLOG_FACILITY) else { return Ok(None) };
         if FACILITIES.contains(&text) {
             return Ok(Some(text.to_owned()));
         }
-        Err(self.refuse("syslog_facility", "unknown syslog facility specified"))
+        Err(self.error(&options::SYSLOG_FACILITY, InvalidValue::Facility))
     }
 
-    fn refuse(&self, key: &str, reason: &str) -> Bad {
-        Bad { key: format!("{}.{key}", self.section), reason: reason.to_owned() }
+    fn text(&self, option: &OptionSpec) -> Option<&str> {
+        match self.keys.value(&self.key(option)) {
+            // A value that is not UTF-8 text must not match any keyword.
+            Some(value) => Some(value.as_text().unwrap_or("?")),
+            None => option.text_default().filter(|_| self.uses_defaults),
+        }
+    }
+
+    fn key(&self, option: &OptionSpec) -> String {
+        format!("{}.{}", self.section, option.name)
+    }
+
+    fn error(&self, option: &OptionSpec, problem: InvalidValue) -> LoggingError {
+        let key = self.key(option);
+        let value = self.keys.text(&key).unwrap_or_default().to_owned();
+        LoggingError { key, value, problem }
     }
 }

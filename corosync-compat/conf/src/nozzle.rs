@@ -4,50 +4,69 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use sansio::cluster::Node;
 
-use crate::parser::Document;
-
-const DEFAULT_MAC: &str = "54:54:01:00:00:00";
-/// `IFNAMSIZ` without the NUL.
-const NAME_MAX: usize = 15;
+use crate::document::Document;
+use crate::options::{self, DEFAULT_NOZZLE_MAC, OptionSpec, OptionValues};
+/// `IFNAMSIZ` without the terminating NUL.
+const MAX_NAME_LEN: usize = 15;
 
 /// The local node's nozzle device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Nozzle {
-    /// The interface's name.
     pub name: String,
-    /// Its MAC address, which ends with the node ID.
+    /// The MAC address, which ends with the node ID.
     pub mac: [u8; 6],
-    /// Its IP address, whose host part is the node ID.
+    /// The IP address, whose host part is the node ID.
     pub address: IpAddr,
-    /// The length of the network's prefix.
     pub prefix_len: u8,
 }
 
+/// An invalid `nozzle` section.
+#[derive(Debug, thiserror::Error)]
+#[error("{file}:{line}: creating no nozzle device: {problem}")]
+pub(crate) struct NozzleError {
+    file: String,
+    line: u32,
+    problem: InvalidOption,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum InvalidOption {
+    #[error("name must be an interface name of at most 15 characters")]
+    Name,
+    #[error("ipaddr must be an IP address")]
+    Address,
+    #[error("ipprefix must be 8 to {max}")]
+    Prefix { max: u8 },
+    #[error("macaddr must be like {DEFAULT_NOZZLE_MAC}")]
+    Mac,
+}
+
 impl Nozzle {
-    /// The error is a warning: as with upstream, the cluster then runs without the device.
-    pub(crate) fn of(document: &Document, node: Node) -> Result<Option<Self>, String> {
-        let text = |name: &str| document.keys.text(&format!("nozzle.{name}"));
-        let Some(name) = text("name") else { return Ok(None) };
-        let invalid = |option: &str, wanted: &str| {
-            let line = document.keys.line(&format!("nozzle.{option}"));
-            let line = line.or(document.keys.line("nozzle.name")).unwrap_or_default();
-            format!(
-                "{}:{line}: creating no nozzle device: {option} must be {wanted}",
-                document.file
-            )
+    /// The caller logs an error as a warning. As with upstream, the cluster then runs without the
+    /// device.
+    pub(crate) fn of(document: &Document, node: Node) -> Result<Option<Self>, NozzleError> {
+        let values = OptionValues::new(&document.keys);
+        let Some(name) = values.optional_text(&options::NOZZLE_NAME) else { return Ok(None) };
+        let invalid = |option: &OptionSpec, problem| {
+            let line = [option, &options::NOZZLE_NAME].map(|it| document.keys.line(&it.key()));
+            let line = line.into_iter().flatten().next().unwrap_or_default();
+            NozzleError { file: document.file.clone(), line, problem }
         };
-        if !(1..=NAME_MAX).contains(&name.len()) || name.contains(['/', ' ', '%', ':']) {
-            return Err(invalid("name", "an interface name of at most 15 characters"));
+        if !(1..=MAX_NAME_LEN).contains(&name.len()) || name.contains(['/', ' ', '%', ':']) {
+            return Err(invalid(&options::NOZZLE_NAME, InvalidOption::Name));
         }
-        let network = text("ipaddr").and_then(|text| text.parse::<IpAddr>().ok());
-        let network = network.ok_or_else(|| invalid("ipaddr", "an IP address"))?;
-        let longest = if network.is_ipv6() { 64 } else { 30 };
-        let prefix_len = text("ipprefix").and_then(|text| text.parse().ok());
-        let prefix_len = prefix_len.filter(|len| (8..=longest).contains(len));
-        let prefix_len =
-            prefix_len.ok_or_else(|| invalid("ipprefix", &format!("8 to {longest}")))?;
-        let mac = mac(text("macaddr").unwrap_or(DEFAULT_MAC), node);
-        let mac = mac.ok_or_else(|| invalid("macaddr", &format!("like {DEFAULT_MAC}")))?;
+        let network = values
+            .optional_text(&options::NOZZLE_IPADDR)
+            .and_then(|text| text.parse::<IpAddr>().ok())
+            .ok_or_else(|| invalid(&options::NOZZLE_IPADDR, InvalidOption::Address))?;
+        let max = if network.is_ipv6() { 64 } else { 30 };
+        let prefix_len = values
+            .optional_text(&options::NOZZLE_IPPREFIX)
+            .and_then(|text| text.parse().ok())
+            .filter(|len| (8..=max).contains(len))
+            .ok_or_else(|| invalid(&options::NOZZLE_IPPREFIX, InvalidOption::Prefix { max }))?;
+        let mac = mac(values.text(&options::NOZZLE_MACADDR), node)
+            .ok_or_else(|| invalid(&options::NOZZLE_MACADDR, InvalidOption::Mac))?;
         let address = host_address(network, prefix_len, node);
         Ok(Some(Self { name: name.to_owned(), mac, address, prefix_len }))
     }
@@ -84,7 +103,7 @@ mod tests {
         assert_eq!(address("192.168.10.77", 24).to_string(), "192.168.10.2");
         assert_eq!(address("10.9.0.0", 16).to_string(), "10.9.1.2");
         assert_eq!(address("fd00:1::5", 64).to_string(), "fd00:1::102");
-        assert_eq!(mac(DEFAULT_MAC, Node(258)), Some([0x54, 0x54, 1, 0, 1, 2]));
+        assert_eq!(mac(DEFAULT_NOZZLE_MAC, Node(258)), Some([0x54, 0x54, 1, 0, 1, 2]));
         assert_eq!(mac("54:54", Node(1)), None);
     }
 }

@@ -1,13 +1,17 @@
-//! Integers as the reference reads them.
+//! Parses integers as upstream does.
 
 use services::cmap::{Type, Value};
 
-/// A decimal integer within a type's range.
-pub(crate) fn integer(text: &[u8], value_type: Type) -> Option<Value> {
+/// Parses a decimal integer. `None` if it is malformed or outside the range of the type.
+pub(crate) fn parse(text: &[u8], value_type: Type) -> Option<Value> {
     if value_type == Type::U64 {
-        return unsigned(text).map(Value::U64);
+        return parse_u64(text).map(Value::U64);
     }
-    let number: i64 = digits(text)?.parse().ok()?;
+    typed(skip_space(text)?.parse().ok()?, value_type)
+}
+
+/// The number as a value of an integer type, if it fits.
+pub(crate) fn typed(number: i64, value_type: Type) -> Option<Value> {
     Some(match value_type {
         Type::I8 => Value::I8(number.try_into().ok()?),
         Type::U8 => Value::U8(number.try_into().ok()?),
@@ -15,11 +19,12 @@ pub(crate) fn integer(text: &[u8], value_type: Type) -> Option<Value> {
         Type::U16 => Value::U16(number.try_into().ok()?),
         Type::I32 => Value::I32(number.try_into().ok()?),
         Type::U32 => Value::U32(number.try_into().ok()?),
+        Type::U64 => Value::U64(number.try_into().ok()?),
         _ => return None,
     })
 }
 
-/// The least and the greatest number of a type, for the message.
+/// The minimum and maximum of an integer type.
 pub(crate) fn range(value_type: Type) -> (i128, i128) {
     match value_type {
         Type::I8 => (i8::MIN.into(), i8::MAX.into()),
@@ -32,17 +37,17 @@ pub(crate) fn range(value_type: Type) -> (i128, i128) {
     }
 }
 
-/// Like C's strtoull, a negative number wraps around.
-fn unsigned(text: &[u8]) -> Option<u64> {
-    let text = digits(text)?;
+/// As with C's `strtoull`, a negative number wraps around.
+fn parse_u64(text: &[u8]) -> Option<u64> {
+    let text = skip_space(text)?;
     match text.strip_prefix('-') {
         Some(rest) if !rest.starts_with('+') => rest.parse().ok().map(u64::wrapping_neg),
         _ => text.parse().ok(),
     }
 }
 
-/// Like C's strtoll, blanks and a sign may come first, and nothing may follow.
-fn digits(text: &[u8]) -> Option<&str> {
+/// Skips leading white space, as C's `strtoll` does.
+fn skip_space(text: &[u8]) -> Option<&str> {
     let text = std::str::from_utf8(text).ok()?;
     Some(text.trim_start_matches([' ', '\t', '\n', '\x0b', '\x0c', '\r']))
 }
@@ -53,15 +58,15 @@ mod tests {
 
     #[test]
     fn numbers_are_decimal_and_in_range() {
-        assert_eq!(integer(b"+7", Type::U8), Some(Value::U8(7)));
-        assert_eq!(integer(b"-7", Type::I32), Some(Value::I32(-7)));
-        assert_eq!(integer(b"007", Type::U32), Some(Value::U32(7)));
-        assert_eq!(integer(b"4294967295", Type::U32), Some(Value::U32(u32::MAX)));
-        assert_eq!(integer(b"18446744073709551615", Type::U64), Some(Value::U64(u64::MAX)));
+        assert_eq!(parse(b"+7", Type::U8), Some(Value::U8(7)));
+        assert_eq!(parse(b"-7", Type::I32), Some(Value::I32(-7)));
+        assert_eq!(parse(b"007", Type::U32), Some(Value::U32(7)));
+        assert_eq!(parse(b"4294967295", Type::U32), Some(Value::U32(u32::MAX)));
+        assert_eq!(parse(b"18446744073709551615", Type::U64), Some(Value::U64(u64::MAX)));
         for text in ["", "-", "256", "-1", "1x", "0x1", "1 ", "9999999999999999999999", "\u{663}"] {
-            assert_eq!(integer(text.as_bytes(), Type::U8), None, "{text}");
+            assert_eq!(parse(text.as_bytes(), Type::U8), None, "{text}");
         }
-        assert_eq!(integer(b"-1", Type::U64), Some(Value::U64(u64::MAX)));
-        assert_eq!(integer(b"-+1", Type::U64), None);
+        assert_eq!(parse(b"-1", Type::U64), Some(Value::U64(u64::MAX)));
+        assert_eq!(parse(b"-+1", Type::U64), None);
     }
 }

@@ -1,301 +1,179 @@
-//! From steps to keys: what each section makes of its lines.
+//! Turns the statements of the files into cmap keys.
 //!
-//! A section that is not known inherits the meaning of the one around it, as in
-//! the reference [CONF-2].
+//! As with upstream, an unknown section is parsed like the section that contains it [CONF-2].
+
+mod error;
+mod sections;
+#[cfg(test)]
+mod tests;
 
 use services::cmap::{Type, Value, name};
 
+use self::error::SyntaxError;
+use self::sections::{Entry, InterfaceSection, LoggerSection};
 use crate::characters::{self, UnusualCharacters};
-use crate::grammar::{self, Step, What};
-use crate::legacy::{self, Service};
-use crate::totem::Totem;
-use crate::{Host, Keys, Kind, Refused, number, reload};
+use crate::document::Document;
+use crate::error::{ConfigError, ErrorKind};
+use crate::files::{Files, SourceFile};
+use crate::grammar::{self, Statement, StatementKind};
+use crate::host::Host;
+use crate::options::{self, OptionSpec, Section, ValueType};
+use crate::{legacy, number};
 
-mod sections;
-mod item;
+/// System calls take this ID for "unchanged", so no user or group can have it.
+const INVALID_ID: u32 = u32::MAX;
 
-use sections::{Interface, Subsystem};
-
-/// A file's name and contents.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Text {
-    /// Its name, for messages.
-    pub name: String,
-    /// Its contents.
-    pub bytes: Vec<u8>,
+/// Parses the files. The names of users and groups are looked up in `host`.
+#[deprecated = "later:read=parse"]
+pub fn read(files: &Files, host: &Host) -> Result<Document, ConfigError> {
+    let mut parser = Parser::new(&files.main, host);
+    parser.parse_main_file(&files.main)?;
+    for file in &files.uidgid {
+        parser.parse_uidgid_file(file)?;
+    }
+    for file in &files.service {
+        parser.parse_service_file(file)?;
+    }
+    Ok(parser.document)
 }
 
-/// Everything that makes up a configuration.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Files {
-    /// corosync.conf.
-    pub main: Text,
-    /// The regular files of uidgid.d beside it.
-    pub uidgid: Vec<Text>,
-    /// The regular files of service.d beside it, which only 1.x read.
-    pub service: Vec<Text>,
-}
-
-impl Files {
-    /// corosync.conf alone.
-    pub fn main(name: impl Into<String>, bytes: impl Into<Vec<u8>>) -> Self {
-        let main = Text { name: name.into(), bytes: bytes.into() };
-        Self { main, uidgid: Vec::new(), service: Vec::new() }
-    }
-}
-
-/// What the texts say.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Document {
-    /// The main file's name.
-    pub file: String,
-    /// The keys as the reference stores them before it computes anything.
-    pub keys: Keys,
-    /// Keys that nobody reads, with their lines; they stand in `keys` too.
-    pub unknown: Vec<(String, u32)>,
-    /// The plugins of 1.x that the files name.
-    pub services: Vec<Service>,
-    /// Whether there is a quorum section, be it empty.
-    pub has_quorum_section: bool,
-    /// Whether there is a node in a nodelist.
-    pub has_nodelist: bool,
-    /// Whether the nodelist has the redundant rings of Corosync 2.
-    pub has_corosync_2_rings: bool,
-    /// The redundant rings of a 1.x or 2.x file, which are not used.
-    pub dropped_rings: Vec<u8>,
-    /// What was repaired or skipped while the files were read.
-    pub warnings: Vec<String>,
-    unusual_characters: UnusualCharacters,
-}
-
-impl Document {
-    /// An error at the line that set `key`.
-    pub(crate) fn refuse(&self, kind: Kind, key: &str, reason: impl Into<String>) -> Refused {
-        self.refuse_line(kind, self.keys.line(key), reason.into())
-    }
-
-    /// An error at a line of the main file.
-    pub(crate) fn refuse_line(&self, kind: Kind, line: Option<u32>, reason: String) -> Refused {
-        let hint = self.unusual_characters.hint(line);
-        Refused { kind, file: self.file.clone(), line, reason, hint }
-    }
-
-    /// Puts the transport that a daemon runs on in the place of another: it
-    /// cannot change while running, and all else counts as it is for that one.
-    /// Returns what is logged then [CONF-12].
-    pub fn keep_transport(&mut self, running: &Totem) -> Option<String> {
-        let key = "totem.transport";
-        let asked = self.keys.text(key).map(str::to_owned);
-        let runs = running.transport.name();
-        if asked.as_deref() == Some(runs) || asked.is_none() && running.transport_is_implied {
-            return None;
-        }
-        if running.transport_is_implied {
-            self.keys.remove(key);
-        } else {
-            self.keys.compute(key, Value::text(runs));
-        }
-        asked.map(|_| reload::ignored(key))
-    }
-
-    /// The one warning about keys that nobody reads.
-    pub fn unknown_warning(&self) -> Option<String> {
-        let listed = self.unknown.iter().map(|(key, line)| format!("{key} (line {line})"));
-        let listed = listed.collect::<Vec<_>>().join(", ");
-        let file = &self.file;
-        (!listed.is_empty()).then(|| format!("{file}: ignoring unknown keys: {listed}"))
-    }
-}
-
-/// Reads the texts. Names of users and groups are looked up in `host`.
-pub fn read(files: &Files, host: &Host) -> Result<Document, Refused> {
-    let mut reader = Reader::new(&files.main, host);
-    reader.run(&files.main)?;
-    for text in &files.uidgid {
-        reader.uidgid_file(text)?;
-    }
-    for text in &files.service {
-        reader.service_file(text)?;
-    }
-    Ok(reader.document)
-}
-
-/// An error in a file of uidgid.d or service.d.
-fn syntax_error(text: &Text, unusual: &UnusualCharacters, line: u32, reason: String) -> Refused {
-    let line = Some(line);
-    Refused { kind: Kind::Syntax, file: text.name.clone(), line, reason, hint: unusual.hint(line) }
-}
-
-/// What the lines of a section mean.
+/// The innermost known section, which decides how a line is interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Section {
-    Other,
-    Totem,
-    Interface,
-    Member,
+enum Context {
+    /// The top level, or a section whose values are all stored as text.
+    Plain,
+    Known(Section),
     LoggerSubsys,
     LoggingDaemon,
-    Uidgid,
-    Quorum,
-    Device,
-    Node,
-    System,
-    Resources,
-    ResourcesPolled,
 }
 
-impl Section {
-    fn of(path: &str, around: Self) -> Self {
-        match path {
-            "totem" => Self::Totem,
-            "totem.interface" => Self::Interface,
-            "totem.interface.member" => Self::Member,
-            "logging.logger_subsys" => Self::LoggerSubsys,
-            "logging.logging_daemon" => Self::LoggingDaemon,
-            "uidgid" => Self::Uidgid,
-            "quorum" => Self::Quorum,
-            "quorum.device" => Self::Device,
-            "nodelist" => Self::Other,
-            "nodelist.node" => Self::Node,
-            "system" => Self::System,
-            "resources" => Self::Resources,
+impl Context {
+    fn of(path: &str, outer: Self) -> Self {
+        Self::Known(match path {
+            "totem" => Section::Totem,
+            "totem.interface" => Section::Interface,
+            "totem.interface.member" => Section::Member,
+            "uidgid" => Section::Uidgid,
+            "quorum" => Section::Quorum,
+            "quorum.device" => Section::Device,
+            "nodelist.node" => Section::Node,
+            "system" => Section::System,
+            "resources" => Section::Resources,
             "resources.system"
             | "resources.system.memory_used"
             | "resources.process"
-            | "resources.process.memory_used" => Self::ResourcesPolled,
-            _ => around,
-        }
-    }
-}
-
-/// Why a line is refused; the place is added by who knows it.
-type Reason = String;
-
-struct Reader<'a> {
-    host: &'a Host,
-    document: Document,
-    /// The sections that are open.
-    open: Vec<Section>,
-    line: u32,
-    node_number: u32,
-    interface: Interface,
-    subsystem: Subsystem,
-    /// Interfaces are numbered by `ringnumber`, as in 1.x and 2.x.
-    rings_are_numbered: bool,
-    /// Explains a refusal whose upstream text does not name the cause.
-    hint: Option<&'static str>,
-}
-
-impl<'a> Reader<'a> {
-    fn new(main: &Text, host: &'a Host) -> Self {
-        let document = Document {
-            file: main.name.clone(),
-            keys: Keys::default(),
-            unknown: Vec::new(),
-            services: Vec::new(),
-            has_quorum_section: false,
-            has_nodelist: false,
-            has_corosync_2_rings: false,
-            dropped_rings: Vec::new(),
-            warnings: Vec::new(),
-            unusual_characters: UnusualCharacters::default(),
-        };
-        Self {
-            host,
-            document,
-            open: Vec::new(),
-            line: 0,
-            node_number: 0,
-            interface: Interface::default(),
-            subsystem: Subsystem::default(),
-            rings_are_numbered: false,
-            hint: None,
-        }
-    }
-
-    fn run(&mut self, text: &Text) -> Result<(), Refused> {
-        let text = characters::clean(text);
-        self.document.warnings = text.warnings;
-        self.document.unusual_characters = text.remaining;
-        let (steps, bad) = grammar::steps(&text.bytes);
-        let opens = |wanted: &str| {
-            steps.iter().any(|s| matches!(&s.what, What::Open { path } if path == wanted))
-        };
-        self.document.has_nodelist = opens("nodelist.node");
-        self.document.has_quorum_section = opens("quorum");
-        self.document.services = Service::all(&steps);
-        self.document.has_corosync_2_rings = legacy::has_corosync_2_rings(&steps);
-        self.rings_are_numbered = !self.document.has_nodelist || self.document.has_corosync_2_rings;
-        for step in steps {
-            self.line = step.line;
-            self.step(step).map_err(|reason| self.refused(reason))?;
-        }
-        bad.map_or(Ok(()), |bad| {
-            self.line = bad.line;
-            Err(self.refused(bad.reason.to_owned()))
+            | "resources.process.memory_used" => Section::PolledResource,
+            "logging.logger_subsys" => return Self::LoggerSubsys,
+            "logging.logging_daemon" => return Self::LoggingDaemon,
+            "nodelist" => return Self::Plain,
+            _ => return outer,
         })
     }
+}
 
-    fn refused(&self, reason: Reason) -> Refused {
-        let refused = self.document.refuse_line(Kind::Syntax, Some(self.line), reason);
-        Refused { hint: refused.hint.or(self.hint.map(str::to_owned)), ..refused }
-    }
+struct Parser<'a> {
+    host: &'a Host,
+    document: Document,
+    /// The context of each open section, the innermost last.
+    open: Vec<Context>,
+    line: u32,
+    /// The position in the nodelist of the `node` section that is being parsed.
+    node_position: u32,
+    interface: InterfaceSection,
+    logger: LoggerSection,
+    /// Whether interfaces are numbered by `ringnumber`, as in 1.x and 2.x.
+    uses_ring_numbers: bool,
+}
 
-    fn step(&mut self, step: Step) -> Result<(), Reason> {
-        let around = self.open.last().copied().unwrap_or(Section::Other);
-        match step.what {
-            What::Open { path } => {
-                let section = Section::of(&path, around);
-                self.open.push(section);
-                self.begin(&path);
-                Ok(())
-            }
-            What::Close { .. } => {
-                self.open.pop();
-                self.end(around)
-            }
-            What::Item { path, key, value } => self.item(around, &path, &key, &value),
+impl<'a> Parser<'a> {
+    fn new(main: &SourceFile, host: &'a Host) -> Self {
+        Self {
+            host,
+            document: Document { file: main.name.clone(), ..Document::default() },
+            open: Vec::new(),
+            line: 0,
+            node_position: 0,
+            interface: InterfaceSection::default(),
+            logger: LoggerSection::default(),
+            uses_ring_numbers: false,
         }
     }
 
-    fn begin(&mut self, path: &str) {
-        match path {
-            "totem.interface" => self.interface.begin(),
-            "logging.logger_subsys" | "logging.logging_daemon" => {
-                self.subsystem = Subsystem::default();
+    fn parse_main_file(&mut self, file: &SourceFile) -> Result<(), ConfigError> {
+        let clean = characters::clean(file);
+        self.document.warnings = clean.warnings;
+        self.document.unusual_characters = clean.remaining;
+        let (statements, bad_line) = grammar::statements(&clean.bytes);
+        let has_section = |section: &str| {
+            let mut kinds = statements.iter().map(|statement| &statement.kind);
+            kinds.any(|kind| matches!(kind, StatementKind::Open { path } if path == section))
+        };
+        self.document.has_nodelist = has_section("nodelist.node");
+        self.document.has_quorum_section = has_section("quorum");
+        self.document.services = legacy::plugin_services(&statements);
+        self.document.has_corosync_2_rings = legacy::has_corosync_2_rings(&statements);
+        self.uses_ring_numbers = !self.document.has_nodelist || self.document.has_corosync_2_rings;
+        for statement in statements {
+            self.line = statement.line;
+            self.statement(statement).map_err(|error| self.main_file_error(self.line, &error))?;
+        }
+        bad_line.map_or(Ok(()), |bad| Err(self.main_file_error(bad.line, &bad.error.into())))
+    }
+
+    fn main_file_error(&self, line: u32, error: &SyntaxError) -> ConfigError {
+        let located = self.document.error_at_line(ErrorKind::Syntax, Some(line), error.to_string());
+        ConfigError { hint: located.hint.or(error.hint().map(str::to_owned)), ..located }
+    }
+
+    fn statement(&mut self, statement: Statement) -> Result<(), SyntaxError> {
+        let context = self.open.last().copied().unwrap_or(Context::Plain);
+        match statement.kind {
+            StatementKind::Open { path } => {
+                self.open.push(Context::of(&path, context));
+                self.begin_section(&path);
+                Ok(())
             }
-            "nodelist" => self.node_number = 0,
+            StatementKind::Close { .. } => {
+                self.open.pop();
+                self.end_section(context)
+            }
+            StatementKind::Item { path, key, value } => self.item(context, &path, &key, &value),
+        }
+    }
+
+    fn begin_section(&mut self, path: &str) {
+        match path {
+            "totem.interface" => self.interface = InterfaceSection::default(),
+            "logging.logger_subsys" | "logging.logging_daemon" => {
+                self.logger = LoggerSection::default();
+            }
+            "nodelist" => self.node_position = 0,
             _ => {}
         }
     }
 
-    fn end(&mut self, section: Section) -> Result<(), Reason> {
-        match section {
-            Section::Interface => self.end_interface(),
-            Section::LoggerSubsys => {
-                let entries = self.subsystem.logger_subsys()?;
-                self.put_all(entries)
+    fn end_section(&mut self, context: Context) -> Result<(), SyntaxError> {
+        let entries = match context {
+            Context::Known(Section::Interface) => self.end_interface(),
+            Context::LoggerSubsys => self.logger.end_logger_subsys()?,
+            Context::LoggingDaemon => self.logger.end_logging_daemon()?,
+            Context::Known(Section::Node) => {
+                self.node_position += 1;
+                Vec::new()
             }
-            Section::LoggingDaemon => {
-                let entries = self.subsystem.logging_daemon()?;
-                self.put_all(entries)
-            }
-            Section::Node => {
-                self.node_number += 1;
-                Ok(())
-            }
-            _ => Ok(()),
-        }
+            _ => Vec::new(),
+        };
+        entries.into_iter().try_for_each(|(key, value, line)| self.store(key, value, line))
     }
 
-    /// A file of 1.x numbers its rings; 3.x has only link 0 without knet, so
-    /// the others are left out, and who starts the daemon is told.
-    fn end_interface(&mut self) -> Result<(), Reason> {
+    /// Returns the keys of an `interface` section. Udp and udpu have only one link, so the section
+    /// of a redundant ring in a 1.x or 2.x file is dropped, and a warning reports that later.
+    fn end_interface(&mut self) -> Vec<Entry> {
         let ring = self.interface.ring_number();
-        if self.rings_are_numbered && ring > 0 {
+        if self.uses_ring_numbers && ring > 0 {
             self.drop_ring(ring);
-            self.interface = Interface::default();
-            return Ok(());
+            self.interface = InterfaceSection::default();
+            return Vec::new();
         }
         let link = self.interface.link_number();
         if ring != link {
@@ -306,8 +184,7 @@ impl<'a> Reader<'a> {
                  that ends here sets the options of link {link}, such as its port"
             ));
         }
-        let entries = self.interface.entries();
-        self.put_all(entries)
+        self.interface.take_entries()
     }
 
     fn drop_ring(&mut self, ring: u8) {
@@ -316,94 +193,184 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn put_all(&mut self, entries: Vec<(String, Value, u32)>) -> Result<(), Reason> {
-        entries.into_iter().try_for_each(|(key, value, line)| self.put(key, value, line))
-    }
-
-    fn put(&mut self, key: String, value: Value, line: u32) -> Result<(), Reason> {
-        if !name::is_valid(&key) {
-            self.hint =
-                Some("a key must have 3 to 255 characters, and only letters, digits and . _ - / :");
-            let status = services::cmap::Status::NameTooLong;
-            return Err(format!(
-                "Can't store key \"{key}\" into icmap, returned error is {status}"
-            ));
+    /// Handles a `key: value` line. `path` is the key with the sections that contain it.
+    fn item(
+        &mut self,
+        context: Context,
+        path: &str,
+        key: &str,
+        value: &[u8],
+    ) -> Result<(), SyntaxError> {
+        match context {
+            Context::LoggerSubsys | Context::LoggingDaemon => {
+                if options::find(Section::Logging, key).is_none() && key != "name" {
+                    self.note_unknown(path);
+                }
+                self.logger.add(key, value, self.line, context == Context::LoggingDaemon);
+                Ok(())
+            }
+            Context::Known(Section::Interface) => self.interface_item(path, key, value),
+            Context::Known(Section::Member) if key == options::MEMBERADDR.name => {
+                self.interface.add_member(value, self.line);
+                Ok(())
+            }
+            Context::Known(Section::Member) => Err(SyntaxError::NotMemberaddr),
+            Context::Known(Section::Node) => self.node_item(key, value),
+            Context::Known(Section::Uidgid) => self.uidgid_item(key, value),
+            // The options of `resources` have their types at any depth.
+            Context::Known(section @ (Section::Resources | Section::PolledResource)) => {
+                self.store_item(options::find(section, key), path, value)
+            }
+            Context::Known(section) => self.store_item(section.option_at(path), path, value),
+            Context::Plain => self.store_item(None, path, value),
         }
-        self.document.keys.put(key, value, line);
+    }
+
+    fn interface_item(&mut self, path: &str, key: &str, value: &[u8]) -> Result<(), SyntaxError> {
+        let option = Section::Interface.option_at(path).filter(|option| option.name == key);
+        match option {
+            // Upstream does not know `ringnumber`, and so stores it like any unknown key.
+            Some(option) if option.name == options::RINGNUMBER.name => {
+                self.interface.set_ring_number(value);
+                self.store_item(None, path, value)
+            }
+            Some(option) => {
+                self.interface.add(option, parse_value(option, path, value)?, self.line);
+                Ok(())
+            }
+            None => self.store_item(None, path, value),
+        }
+    }
+
+    fn node_item(&mut self, key: &str, value: &[u8]) -> Result<(), SyntaxError> {
+        if let Some(ring) = legacy::redundant_ring(key)
+            && self.document.has_corosync_2_rings
+        {
+            self.drop_ring(ring);
+            return Ok(());
+        }
+        let path = format!("nodelist.node.{}.{key}", self.node_position);
+        self.store_item(options::find(Section::Node, key), &path, value)
+    }
+
+    /// Stores `uidgid.config.uid.N` or `uidgid.config.gid.N` for a name or a number.
+    fn uidgid_item(&mut self, key: &str, value: &[u8]) -> Result<(), SyntaxError> {
+        let (ids, key, kind, database) = match key {
+            "uid" => (&self.host.users, options::UID.name, "user", "/etc/passwd"),
+            "gid" => (&self.host.groups, options::GID.name, "group", "/etc/group"),
+            _ => return Err(SyntaxError::NotUidOrGid),
+        };
+        let name = String::from_utf8_lossy(value).into_owned();
+        let number = number::parse(value, Type::U32).and_then(|number| number.as_u32());
+        if number == Some(INVALID_ID) {
+            return Err(SyntaxError::InvalidId { key, name, kind });
+        }
+        let Some(id) = number.or_else(|| ids.get(&name).copied()) else {
+            return Err(SyntaxError::UnknownAccount { name, kind, database });
+        };
+        self.store(format!("uidgid.config.{key}.{id}"), Value::U8(1), self.line)
+    }
+
+    /// Stores a value with the type of its option, or as text if it has none in this context.
+    fn store_item(
+        &mut self,
+        option: Option<&OptionSpec>,
+        path: &str,
+        value: &[u8],
+    ) -> Result<(), SyntaxError> {
+        let value = match option {
+            Some(option) => parse_value(option, path, value)?,
+            None => {
+                if !options::is_known(path) {
+                    self.note_unknown(path);
+                }
+                Value::text(value)
+            }
+        };
+        self.store(path.to_owned(), value, self.line)
+    }
+
+    fn store(&mut self, key: String, value: Value, line: u32) -> Result<(), SyntaxError> {
+        if !name::is_valid(&key) {
+            return Err(SyntaxError::InvalidKey(key));
+        }
+        self.document.keys.set(key, value, Some(line));
         Ok(())
-    }
-
-    fn put_text(&mut self, path: &str, value: &[u8]) -> Result<(), Reason> {
-        self.put(path.to_owned(), Value::text(value), self.line)
-    }
-
-    fn put_number(&mut self, path: &str, value: &[u8], kind: Type) -> Result<(), Reason> {
-        let number = integer(path, value, kind)?;
-        self.put(path.to_owned(), number, self.line)
     }
 
     fn note_unknown(&mut self, path: &str) {
         self.document.unknown.push((path.to_owned(), self.line));
     }
 
-    fn service_file(&mut self, text: &Text) -> Result<(), Refused> {
-        let clean = characters::clean(text);
+    fn parse_service_file(&mut self, file: &SourceFile) -> Result<(), ConfigError> {
+        let clean = characters::clean(file);
         self.document.warnings.extend(clean.warnings);
-        match grammar::steps(&clean.bytes) {
-            (steps, None) => self.document.services.extend(Service::all(&steps)),
+        match grammar::statements(&clean.bytes) {
+            (statements, None) => {
+                self.document.services.extend(legacy::plugin_services(&statements));
+            }
             // Corosync 3 starts with this configuration, because it never reads service.d.
             (_, Some(bad)) if self.document.has_nodelist => {
-                let warning = format!("ignoring {}: line {}: {}", text.name, bad.line, bad.reason);
+                let warning = format!("ignoring {}: line {}: {}", file.name, bad.line, bad.error);
                 self.document.warnings.push(warning);
             }
             (_, Some(bad)) => {
-                return Err(syntax_error(text, &clean.remaining, bad.line, bad.reason.to_owned()));
+                return Err(other_file_error(file, &clean.remaining, bad.line, &bad.error.into()));
             }
         }
         Ok(())
     }
 
-    fn uidgid_file(&mut self, text: &Text) -> Result<(), Refused> {
-        let clean = characters::clean(text);
+    fn parse_uidgid_file(&mut self, file: &SourceFile) -> Result<(), ConfigError> {
+        let clean = characters::clean(file);
         self.document.warnings.extend(clean.warnings);
-        let (steps, bad) = grammar::steps(&clean.bytes);
-        let refuse = |line, reason| syntax_error(text, &clean.remaining, line, reason);
-        for step in steps {
-            self.line = step.line;
-            self.uidgid_step(&step.what).map_err(|reason| refuse(step.line, reason))?;
+        let (statements, bad_line) = grammar::statements(&clean.bytes);
+        let locate = |line, error| other_file_error(file, &clean.remaining, line, &error);
+        for Statement { line, kind } in statements {
+            self.line = line;
+            self.uidgid_statement(&kind).map_err(|error| locate(line, error))?;
         }
-        bad.map_or(Ok(()), |bad| Err(refuse(bad.line, bad.reason.to_owned())))
+        bad_line.map_or(Ok(()), |bad| Err(locate(bad.line, bad.error.into())))
     }
 
-    fn uidgid_step(&mut self, what: &What) -> Result<(), Reason> {
-        match what {
-            What::Open { path } if path != "uidgid" => {
-                Err("uidgid: Can't add subsection different than uidgid".to_owned())
-            }
-            What::Item { path, key, value }
+    fn uidgid_statement(&mut self, kind: &StatementKind) -> Result<(), SyntaxError> {
+        match kind {
+            StatementKind::Open { path } if path != "uidgid" => Err(SyntaxError::NotUidgidSection),
+            StatementKind::Item { path, key, value }
                 if path.strip_suffix(key.as_str()) == Some("uidgid.") =>
             {
                 self.uidgid_item(key, value)
             }
-            What::Item { .. } => Err(item::UIDGID_ONLY.to_owned()),
-            What::Open { .. } | What::Close { .. } => Ok(()),
+            StatementKind::Item { .. } => Err(SyntaxError::NotUidOrGid),
+            StatementKind::Open { .. } | StatementKind::Close { .. } => Ok(()),
         }
     }
 }
 
-/// Reads a number or says, in the reference's words, which would do.
-fn integer(key: &str, text: &[u8], kind: Type) -> Result<Value, Reason> {
-    number::integer(text, kind).ok_or_else(|| {
-        let (least, most) = number::range(kind);
-        let text = String::from_utf8_lossy(text);
-        format!(
-            "Value of key \"{key}\" is expected to be integer in range ({least}..{most}), \
-             but \"{text}\" was given"
-        )
-    })
+/// Converts a value to the type that the option table gives it.
+fn parse_value(option: &OptionSpec, path: &str, text: &[u8]) -> Result<Value, SyntaxError> {
+    match option.value_type {
+        ValueType::Integer(integer) => number::parse(text, integer).ok_or_else(|| {
+            let (min, max) = number::range(integer);
+            let text = String::from_utf8_lossy(text).into_owned();
+            SyntaxError::InvalidInteger { key: path.to_owned(), min, max, text }
+        }),
+        ValueType::Keyword { allowed, error }
+            if !allowed.iter().any(|it| it.as_bytes() == text) =>
+        {
+            Err(SyntaxError::InvalidKeyword(error))
+        }
+        ValueType::Keyword { .. } | ValueType::Text | ValueType::YesNo => Ok(Value::text(text)),
+    }
 }
 
-#[cfg(test)]
-mod manual_tests;
-#[cfg(test)]
-mod tests;
+/// Locates an error in a file of `uidgid.d` or `service.d`.
+fn other_file_error(
+    file: &SourceFile,
+    unusual: &UnusualCharacters,
+    line: u32,
+    error: &SyntaxError,
+) -> ConfigError {
+    let (file, line, reason) = (file.name.clone(), Some(line), error.to_string());
+    ConfigError { kind: ErrorKind::Syntax, file, line, reason, hint: unusual.hint(line) }
+}

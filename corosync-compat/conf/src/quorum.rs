@@ -1,138 +1,139 @@
-//! The quorum section and the votes of the nodelist.
+//! The `quorum` section, and the votes in the nodelist.
 
+use crate::document::Document;
+use crate::error::{ConfigError, ErrorKind};
+use crate::keys::Keys;
 use crate::legacy::Legacy;
 use crate::link::Link;
-use crate::parser::Document;
-use crate::{Keys, Kind, Refused};
+use crate::options::{self, OptionSpec, OptionValues};
 
-/// How many votes there should be.
+/// The number of expected votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Expected=ExpectedVotes"]
 pub enum Expected {
-    /// So many.
     Votes(u32),
-    /// Nobody says: the most nodes that any member has ever seen, at least two.
+    /// Nothing configures them, so they are the highest number of nodes that any member has ever
+    /// seen, and at least two.
     HighestSeen,
 }
 
-/// Which node breaks a tie.
+/// The value of `auto_tie_breaker_node`: the node whose partition wins a tie.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TieBreaker {
-    /// The one with the lowest id.
     Lowest,
-    /// The one with the highest id.
     Highest,
-    /// The first of these that is there.
+    /// The first of these node IDs that is a member.
     List(Vec<u32>),
 }
 
-/// A quorum device.
+/// The `device` subsection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Device {
-    /// Its model, `net` for one.
+    /// The device's model, such as `net`.
     pub model: String,
-    /// Its votes; None: one less than the nodes have.
+    /// The device's votes. `None` means one less than the nodes have together.
     pub votes: Option<u32>,
-    /// How long it may be silent, in milliseconds.
+    /// How long the device may fail to poll before its votes stop counting.
     pub timeout_ms: u32,
-    /// The same while a ring is formed, in milliseconds.
+    /// How long votequorum waits for the device when a new ring forms.
     pub sync_timeout_ms: u32,
-    /// Whether the partition with the device wins.
+    /// Whether the device may make a partition quorate by itself.
     pub master_wins: bool,
 }
 
-/// What votequorum is to do.
+/// The settings of votequorum, which votequorum(5) describes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Quorum {
-    /// How many votes there should be, the device's included.
+    /// The expected votes, including those of the device.
     pub expected: Expected,
-    /// This node's votes.
+    /// The local node's votes.
     pub votes: u32,
-    /// Number of nodes in the nodelist, or in the member list of a file of 1.x.
+    /// The number of nodes in the nodelist, or in the member list of a 1.x file.
     pub nodes: u32,
-    /// Sum of their votes.
+    /// The sum of these nodes' votes.
     pub nodes_votes: u32,
-    /// Of two nodes, one is enough.
+    /// Whether one of two nodes is quorate.
     pub two_node: bool,
-    /// Nothing before all have been seen; None: as `two_node` says.
+    /// Whether the first quorum requires all nodes. `None` means the value of `two_node`.
     pub wait_for_all: Option<bool>,
-    /// Count down with the nodes that go.
+    /// Whether the expected votes are lowered when nodes are lost.
     pub last_man_standing: bool,
-    /// After this long, in milliseconds.
+    /// How long after a loss the expected votes are lowered.
     pub last_man_standing_window_ms: u32,
-    /// Half of the votes and this node are enough.
+    /// The node whose partition is quorate with exactly half of the votes.
     pub tie_breaker: Option<TieBreaker>,
-    /// Count down with the nodes that leave in good order.
+    /// Whether the expected votes are lowered when a node leaves cleanly.
     pub allow_downscale: bool,
-    /// Remember the highest number of expected votes.
+    /// Whether the highest expected votes are kept on disk.
     pub expected_votes_tracking: bool,
-    /// How long a node says that it leaves, in milliseconds.
+    /// An obsolete option, which has no effect.
     pub leaving_timeout_ms: u32,
-    /// The device.
     pub device: Option<Device>,
 }
 
-const PROVIDER: &str = "corosync_votequorum";
-const WINDOW_MS: u32 = 10_000;
-const DEVICE_TIMEOUT_MS: u32 = 10_000;
-const DEVICE_SYNC_TIMEOUT_MS: u32 = 30_000;
+const VOTEQUORUM: &str = "corosync_votequorum";
 
-/// Sets the provider that a file of 1.x leaves out.
-pub(crate) fn complete(keys: &mut Keys, legacy: &Legacy) {
-    if legacy.votequorum_by_itself {
-        keys.compute("quorum.provider", services::cmap::Value::text(PROVIDER));
+/// Sets `quorum.provider` for a 1.x file that implies votequorum [CONF-10].
+pub(crate) fn set_implied_provider(keys: &mut Keys, legacy: &Legacy) {
+    if legacy.implies_votequorum {
+        keys.set_computed(options::PROVIDER.key(), services::cmap::Value::text(VOTEQUORUM));
     }
 }
 
 impl Quorum {
-    /// None where no provider is set: then every ring is quorate.
+    /// `None` if no provider is set. Every ring is quorate then.
     pub(crate) fn of(
         keys: &Keys,
         local: Option<u32>,
         links: &[Link],
         legacy: &Legacy,
     ) -> Option<Self> {
-        keys.value("quorum.provider")?;
-        let number = |name: &str| keys.u32(&format!("quorum.{name}"));
-        let is_set = |name: &str| keys.u8(&format!("quorum.{name}")).is_some_and(|v| v != 0);
-        let mut votes = Votes::of(keys, local, links);
-        let device = device(keys);
-        let configured = number("expected_votes").filter(|v| *v != 0);
-        if let (Some(Device { votes: None, .. }), None) = (&device, configured) {
-            votes.with_device = votes.sum.saturating_add(votes.sum.saturating_sub(1));
-        }
-        let expected = match configured.or(Some(votes.with_device).filter(|v| *v != 0)) {
+        let values = OptionValues::new(keys);
+        values.stored(&options::PROVIDER)?;
+        let is_on = |option: &OptionSpec| values.u8(option) != 0;
+        let votes = ListedVotes::of(keys, local, links);
+        let device = device(&values);
+        let implied = match &device {
+            // Without `votes`, the device has one vote less than the nodes have together.
+            Some(Device { votes: None, .. }) => {
+                votes.sum.saturating_add(votes.sum.saturating_sub(1))
+            }
+            _ => votes.sum,
+        };
+        let configured = values.optional_u32(&options::EXPECTED_VOTES);
+        let expected = match configured.or(Some(implied).filter(|votes| *votes != 0)) {
             Some(votes) => Expected::Votes(votes),
             None => Expected::HighestSeen,
         };
-        let allow_downscale = is_set("allow_downscale");
-        let wait_for_all = keys.u8("quorum.wait_for_all").map(|v| v != 0);
-        let must_wait = legacy.votequorum_by_itself && expected == Expected::HighestSeen;
+        let allow_downscale = is_on(&options::ALLOW_DOWNSCALE);
+        let wait_for_all = values.get(&options::WAIT_FOR_ALL).and_then(|value| value.as_u8());
+        let must_wait = legacy.implies_votequorum && expected == Expected::HighestSeen;
         Some(Self {
             expected,
-            votes: votes.mine.or_else(|| number("votes")).unwrap_or(1),
+            votes: votes.local.unwrap_or_else(|| values.u32(&options::VOTES)),
             nodes: votes.nodes,
             nodes_votes: votes.sum,
-            two_node: is_set("two_node"),
-            wait_for_all: if must_wait { Some(true) } else { wait_for_all },
-            last_man_standing: is_set("last_man_standing"),
-            last_man_standing_window_ms: number("last_man_standing_window").unwrap_or(WINDOW_MS),
-            tie_breaker: is_set("auto_tie_breaker").then(|| tie_breaker(keys)).flatten(),
+            two_node: is_on(&options::TWO_NODE),
+            wait_for_all: if must_wait { Some(true) } else { wait_for_all.map(|value| value != 0) },
+            last_man_standing: is_on(&options::LAST_MAN_STANDING),
+            last_man_standing_window_ms: values.u32(&options::LAST_MAN_STANDING_WINDOW),
+            tie_breaker: is_on(&options::AUTO_TIE_BREAKER).then(|| tie_breaker(&values)).flatten(),
             allow_downscale,
-            expected_votes_tracking: allow_downscale || is_set("expected_votes_tracking"),
-            leaving_timeout_ms: number("leaving_timeout").unwrap_or(WINDOW_MS),
+            expected_votes_tracking: allow_downscale || is_on(&options::EXPECTED_VOTES_TRACKING),
+            leaving_timeout_ms: values.u32(&options::LEAVING_TIMEOUT),
             device,
         })
     }
 
-    /// Whether nothing happens before all have been seen.
+    /// The effective value of `wait_for_all`.
     pub fn waits_for_all(&self) -> bool {
         self.wait_for_all.unwrap_or(self.two_node)
     }
 
-    /// What keeps votequorum from starting, in the reference's order.
-    pub(crate) fn check(&self, document: &Document, is_legacy: bool) -> Result<(), Refused> {
+    /// Refuses the combinations that keep votequorum from starting, in upstream's order.
+    pub(crate) fn check(&self, document: &Document, is_legacy: bool) -> Result<(), ConfigError> {
         let refuse = |key: &str, reason: &str| {
-            Err(document.refuse(Kind::Quorum, key, format!("configuration error: {reason}")))
+            Err(document.error_at(ErrorKind::Quorum, key, format!("configuration error: {reason}")))
         };
         if self.expected == Expected::HighestSeen && !is_legacy {
             return refuse(
@@ -158,8 +159,8 @@ impl Quorum {
         self.check_device_votes(device, document)
     }
 
-    fn check_device_votes(&self, device: &Device, document: &Document) -> Result<(), Refused> {
-        let configured = document.keys.u32("quorum.expected_votes").filter(|v| *v != 0);
+    fn check_device_votes(&self, device: &Device, document: &Document) -> Result<(), ConfigError> {
+        let configured = OptionValues::new(&document.keys).optional_u32(&options::EXPECTED_VOTES);
         let reason = match (configured, device.votes) {
             (Some(_), None) => {
                 "quorum.device.votes must be specified when quorum.expected_votes is set"
@@ -173,98 +174,99 @@ impl Quorum {
             _ => return Ok(()),
         };
         let reason = format!("configuration error: {reason}");
-        Err(document.refuse(Kind::Quorum, "quorum.device.model", reason))
+        Err(document.error_at(ErrorKind::Quorum, "quorum.device.model", reason))
     }
 
-    fn check_tie_breaker(&self, document: &Document) -> Result<(), Refused> {
+    fn check_tie_breaker(&self, document: &Document) -> Result<(), ConfigError> {
         let is_odd = self.nodes_votes % 2 == 1;
         let breaks_ties = self.tie_breaker.is_some();
         if breaks_ties && is_odd && !self.waits_for_all() && self.last_man_standing {
             let reason = "configuration error: auto_tie_breaker & last_man_standing not available \
                           in odd sized cluster";
-            return Err(document.refuse(Kind::Quorum, "quorum.last_man_standing", reason));
+            return Err(document.error_at(ErrorKind::Quorum, "quorum.last_man_standing", reason));
         }
         Ok(())
     }
 
-    /// Whether one of two nodes is enough: not beside a tie breaker.
+    /// The effective value of `two_node`, which a tie breaker overrides.
     pub fn effective_two_node(&self) -> bool {
         self.two_node && self.tie_breaker.is_none()
     }
 
-    /// The tie breaker, where it counts: not among an odd number of votes
-    /// without `wait_for_all`.
+    /// The tie breaker, unless it is disabled because the sum of the votes is odd and
+    /// `wait_for_all` is off.
     pub fn effective_tie_breaker(&self) -> Option<&TieBreaker> {
         let is_odd = self.nodes_votes % 2 == 1;
         self.tie_breaker.as_ref().filter(|_| !is_odd || self.waits_for_all())
     }
 }
 
-/// What the file says of the provider.
-pub(crate) fn check_provider(document: &Document) -> Result<(), Refused> {
+/// Refuses every quorum provider except votequorum.
+pub(crate) fn check_provider(document: &Document) -> Result<(), ConfigError> {
     match document.keys.value("quorum.provider").map(|v| v.as_text().unwrap_or_default()) {
-        None | Some(PROVIDER) => Ok(()),
+        None | Some(VOTEQUORUM) => Ok(()),
         // Running without the configured provider would make every partition quorate.
         Some("corosync_ykd") => {
-            let reason = format!("Quorum provider corosync_ykd is not supported: use {PROVIDER}");
-            Err(document.refuse(Kind::Quorum, "quorum.provider", reason))
+            let reason = format!("Quorum provider corosync_ykd is not supported: use {VOTEQUORUM}");
+            Err(document.error_at(ErrorKind::Quorum, "quorum.provider", reason))
         }
-        Some(_) => Err(document.refuse(Kind::Quorum, "quorum.provider", "Invalid quorum provider")),
+        Some(_) => {
+            Err(document.error_at(ErrorKind::Quorum, "quorum.provider", "Invalid quorum provider"))
+        }
     }
 }
 
+/// The votes of the nodelist, or of the member list of a 1.x file.
 #[derive(Default)]
-struct Votes {
+struct ListedVotes {
     nodes: u32,
     sum: u32,
-    mine: Option<u32>,
-    /// The sum with a device that has one vote less.
-    with_device: u32,
+    /// The local node's votes, if it is in a nodelist.
+    local: Option<u32>,
 }
 
-impl Votes {
-    fn of(keys: &Keys, local: Option<u32>, links: &[Link]) -> Self {
-        let mut votes = Self::default();
-        let Some(local) = local else {
+impl ListedVotes {
+    fn of(keys: &Keys, local_position: Option<u32>, links: &[Link]) -> Self {
+        let Some(local_position) = local_position else {
             let members = links.first().map_or(0, |link| link.members.len());
             let members = u32::try_from(members).unwrap_or(u32::MAX);
-            return Self { nodes: members, sum: members, mine: None, with_device: members };
+            return Self { nodes: members, sum: members, local: None };
         };
+        let mut votes = Self::default();
         let mut last = None;
         for (position, _, _) in keys.numbered("nodelist.node.") {
+            // The keys of one node are adjacent, and the node counts once.
             if last.replace(position) == Some(position) {
                 continue;
             }
-            let of_node = keys.u32(&format!("nodelist.node.{position}.quorum_votes")).unwrap_or(1);
+            let node_votes = OptionValues::new(keys).at(position).u32(&options::NODE_VOTES);
             votes.nodes += 1;
-            votes.sum = votes.sum.saturating_add(of_node);
-            if position == local {
-                votes.mine = Some(of_node);
+            votes.sum = votes.sum.saturating_add(node_votes);
+            if position == local_position {
+                votes.local = Some(node_votes);
             }
         }
-        votes.with_device = votes.sum;
         votes
     }
 }
 
-fn device(keys: &Keys) -> Option<Device> {
-    let model = keys.text("quorum.device.model").filter(|model| !model.is_empty())?;
-    let number = |name: &str| keys.u32(&format!("quorum.device.{name}"));
+fn device(values: &OptionValues<'_>) -> Option<Device> {
+    let model = values.optional_text(&options::DEVICE_MODEL).filter(|model| !model.is_empty())?;
     Some(Device {
         model: model.to_owned(),
-        votes: number("votes"),
-        timeout_ms: number("timeout").unwrap_or(DEVICE_TIMEOUT_MS),
-        sync_timeout_ms: number("sync_timeout").unwrap_or(DEVICE_SYNC_TIMEOUT_MS),
-        master_wins: keys.u8("quorum.device.master_wins").is_some_and(|v| v != 0),
+        votes: values.optional_u32(&options::DEVICE_VOTES),
+        timeout_ms: values.u32(&options::DEVICE_TIMEOUT),
+        sync_timeout_ms: values.u32(&options::DEVICE_SYNC_TIMEOUT),
+        master_wins: values.u8(&options::DEVICE_MASTER_WINS) != 0,
     })
 }
 
-/// None where the text means nothing, as in the reference.
-fn tie_breaker(keys: &Keys) -> Option<TieBreaker> {
-    match keys.text("quorum.auto_tie_breaker_node") {
-        None | Some("lowest") => Some(TieBreaker::Lowest),
-        Some("highest") => Some(TieBreaker::Highest),
-        Some(list) => {
+/// `None` if the value is not valid, which disables the tie breaker as it does upstream.
+fn tie_breaker(values: &OptionValues<'_>) -> Option<TieBreaker> {
+    match values.text(&options::AUTO_TIE_BREAKER_NODE) {
+        "lowest" => Some(TieBreaker::Lowest),
+        "highest" => Some(TieBreaker::Highest),
+        list => {
             let nodes = list.split_whitespace().map_while(|n| n.parse().ok().filter(|n| *n != 0));
             let nodes: Vec<u32> = nodes.collect();
             (!nodes.is_empty()).then_some(TieBreaker::List(nodes))

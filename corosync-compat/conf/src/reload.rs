@@ -1,113 +1,99 @@
-//! A new configuration for a daemon that runs.
+//! Compares a new configuration with the running one, and plans the changes of a reload [CONF-12].
+
+use std::collections::BTreeSet;
 
 use services::cmap::Value;
 
+use crate::config::Config;
+use crate::document::Document;
+use crate::keys::Keys;
 use crate::link::{Link, Member};
+use crate::options::{self, ReloadRule};
 use crate::secrets::KeySource;
-use crate::totem::Transport;
-use crate::{Config, Keys};
+use crate::totem::{Totem, Transport};
 
-/// A change of the map.
+/// A change of one cmap key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// The key goes.
     Delete(String),
-    /// The key gets this value.
     Set(String, Value),
 }
 
-/// What a reload does.
+/// What a reload changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Plan {
-    /// Changes of the map, deletions first, each group in the order of the keys.
+pub struct ReloadPlan {
+    /// The deletions and then the new values, each sorted by key.
     pub changes: Vec<Change>,
-    /// Keys that the file changes and that stay as they are, with what is logged.
+    /// A log line for each option that the file changes and that keeps its running value.
     pub ignored: Vec<String>,
-    /// Members that are new, by link.
+    /// The members that are added, each with its link number.
     pub joined: Vec<(u8, Member)>,
-    /// Members that are gone, by link.
+    /// The members that are removed, each with its link number.
     pub left: Vec<(u8, Member)>,
-    /// Whether the key, the cipher or the hash is another.
+    /// Whether the key, the cipher or the hash changes.
     pub changes_protection: bool,
 }
 
-/// Why a reload changes nothing.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RefusedReload {
-    /// Keys or algorithms of udp and udpu differ.
-    RestartNeeded {
-        /// What is logged.
-        reason: String,
-    },
-    /// A node's address differs, or the transport of a link.
-    LinkChanged {
-        /// What is logged before, one line each.
-        details: Vec<String>,
-        /// What is logged.
-        reason: String,
-    },
-    /// This node is not in the new file, or has another id.
-    LocalNodeChanged {
-        /// What is logged.
-        reason: String,
-    },
+/// Why a valid configuration cannot be applied to a running daemon.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ReloadError {
+    /// The key, cipher or hash changes with udp or udpu.
+    #[error("Unable to reload config file: {reason}")]
+    RestartNeeded { reason: String },
+    /// A node's address or a link's `knet_transport` changes. `details` has a log line for each
+    /// change, to be logged before the error.
+    #[error("Cannot configure new interface definitions: {reason}")]
+    LinkChanged { details: Vec<String>, reason: String },
+    /// The local node's ID changes.
+    #[error("Unable to reload config file: {reason}")]
+    LocalNodeChanged { reason: String },
 }
 
-const FIXED: [&str; 13] = [
-    "quorum.provider",
-    "system.allow_knet_handle_fallback",
-    "system.move_to_root_cgroup",
-    "system.priority",
-    "system.qb_ipc_type",
-    "system.sched_rr",
-    "system.state_dir",
-    "totem.cluster_name",
-    "totem.ip_version",
-    "totem.netmtu",
-    "totem.rrp_mode",
-    "totem.threads",
-    "totem.transport",
-];
-const ALSO_FIXED: [&str; 1] = ["totem.version"];
-/// The options from which udp and udpu make their sockets at startup.
-const SOCKET_OPTIONS: [&str; 4] = [
-    "totem.interface.0.broadcast",
-    "totem.interface.0.mcastaddr",
-    "totem.interface.0.mcastport",
-    "totem.interface.0.ttl",
-];
-
-/// Sections whose keys go when the file no longer has them.
-const REPLACED: [&str; 6] =
+/// A reload deletes the keys in these sections that the new files do not have.
+const REPLACED_SECTIONS: [&str; 6] =
     ["logging.", "totem.", "nodelist.", "nozzle.", "quorum.", "uidgid.config."];
 
-/// Keys of these sections that the daemon keeps whatever the file says.
-const KEPT: [&str; 2] = ["nodelist.local_node_pos", "quorum.cancel_wait_for_all"];
-
-/// What turns the running configuration into the new one [CONF-12]. `running`
-/// is the map as it stands, which tools may have changed since the start.
-/// `keys_differ` says whether the key that the new configuration names has other
-/// bytes than the one in use.
+/// Plans the changes that turn `old` into `new`.
+///
+/// `cmap` has the current keys, which clients may have changed since `old` was loaded.
+/// `keys_differ` is whether the crypto key of `new` differs from the one in use.
 pub fn plan(
     old: &Config,
-    running: &Keys,
+    cmap: &Keys,
     new: &Config,
     keys_differ: bool,
-) -> Result<Plan, RefusedReload> {
+) -> Result<ReloadPlan, ReloadError> {
     let changes_protection = check_protection(old, new, keys_differ)?;
-    check_local(old, new)?;
+    check_local_node(old, new)?;
     check_links(old, new)?;
-    let (wanted, ignored) = without_fixed(running, new, &fixed_keys(old, new));
-    let mut changes: Vec<Change> = deleted(running, &wanted).map(Change::Delete).collect();
-    let set = wanted.iter().filter(|(key, value)| running.value(key) != Some(value));
-    changes.extend(set.map(|(key, value)| Change::Set(key.to_owned(), value.clone())));
-    Ok(Plan {
+    let (target, ignored) = restore_fixed_keys(cmap, new, &fixed_keys(old, new));
+    let mut changes: Vec<Change> = deleted_keys(cmap, &target).map(Change::Delete).collect();
+    let changed = target.iter().filter(|(key, value)| cmap.value(key) != Some(value));
+    changes.extend(changed.map(|(key, value)| Change::Set(key.to_owned(), value.clone())));
+    Ok(ReloadPlan {
         changes,
         ignored,
-        joined: only_in(&new.links, &old.links),
-        left: only_in(&old.links, &new.links),
+        joined: members_only_in(&new.links, &old.links),
+        left: members_only_in(&old.links, &new.links),
         changes_protection,
     })
+}
+
+/// Replaces the transport of a parsed file by the running one, so that the rest of the file is
+/// validated for that transport. Returns a log line if the file names another one.
+pub fn keep_transport(running: &Totem, new: &mut Document) -> Option<String> {
+    let key = options::TRANSPORT.key();
+    let configured = new.keys.text(&key).map(str::to_owned);
+    let name = running.transport.name();
+    if configured.as_deref() == Some(name) || configured.is_none() && running.transport_is_implied {
+        return None;
+    }
+    if running.transport_is_implied {
+        new.keys.remove(&key);
+    } else {
+        new.keys.set_computed(&key, Value::text(name));
+    }
+    configured.map(|_| fixed_key_notice(&key))
 }
 
 /// Gives `new` the addresses and the port that the daemon is bound to. The sockets of udp and udpu
@@ -129,9 +115,9 @@ pub fn keep_sockets(old: &Config, new: &mut Config) {
     }
 }
 
-/// Knet changes its keys in two phases; udp and udpu cannot: each node would
-/// drop the others' datagrams until it has read its own file.
-fn check_protection(old: &Config, new: &Config, keys_differ: bool) -> Result<bool, RefusedReload> {
+/// Returns whether the protection changes. Knet changes its key in two phases. Udp and udpu cannot,
+/// so each node would drop the others' datagrams until it had read its own file.
+fn check_protection(old: &Config, new: &Config, keys_differ: bool) -> Result<bool, ReloadError> {
     let (before, after) = (&old.totem.protection, &new.totem.protection);
     let is_inline_change = match (&before.key, &after.key) {
         (Some(KeySource::Inline(a)), Some(KeySource::Inline(b))) => a != b,
@@ -143,12 +129,12 @@ fn check_protection(old: &Config, new: &Config, keys_differ: bool) -> Result<boo
         || after.key.is_some() && keys_differ;
     if differs && old.totem.transport != Transport::Knet {
         let reason = "crypto keys cannot be changed while running on udp and udpu: restart needed";
-        return Err(RefusedReload::RestartNeeded { reason: reason.to_owned() });
+        return Err(ReloadError::RestartNeeded { reason: reason.to_owned() });
     }
     Ok(differs)
 }
 
-fn check_local(old: &Config, new: &Config) -> Result<(), RefusedReload> {
+fn check_local_node(old: &Config, new: &Config) -> Result<(), ReloadError> {
     let (before, after) = (old.local.node, new.local.node);
     if before == after {
         return Ok(());
@@ -157,21 +143,21 @@ fn check_local(old: &Config, new: &Config) -> Result<(), RefusedReload> {
         "the ID of this node cannot be changed while running (from {} to {})",
         before.0, after.0
     );
-    Err(RefusedReload::LocalNodeChanged { reason })
+    Err(ReloadError::LocalNodeChanged { reason })
 }
 
-fn check_links(old: &Config, new: &Config) -> Result<(), RefusedReload> {
+fn check_links(old: &Config, new: &Config) -> Result<(), ReloadError> {
     let mut details = Vec::new();
     for link in &new.links {
-        let Some(was) = old.links.iter().find(|l| l.number == link.number) else { continue };
         let number = link.number;
-        if was.knet.over_sctp != link.knet.over_sctp {
+        let Some(old_link) = old.links.iter().find(|old| old.number == number) else { continue };
+        if old_link.is_sctp != link.is_sctp {
             details.push(format!(
                 "New config has different knet transport for link {number}. Internal value was NOT changed."
             ));
         }
         for member in &link.members {
-            let before = was.address_of(member.node);
+            let before = old_link.address_of(member.node);
             if let Some(before) = before.filter(|before| *before != member.address) {
                 details.push(format!(
                     "new config has different address for link {number} (addr changed from {before} \
@@ -186,66 +172,79 @@ fn check_links(old: &Config, new: &Config) -> Result<(), RefusedReload> {
     }
     let reason = "To reconfigure an interface it must be deleted and recreated. A working interface \
                   needs to be available to corosync at all times";
-    Err(RefusedReload::LinkChanged { details, reason: reason.to_owned() })
+    Err(ReloadError::LinkChanged { details, reason: reason.to_owned() })
 }
 
-/// The keys that a reload cannot change in a daemon that runs on `old`.
+/// The keys that must keep their values in a daemon that runs on `old`, in the order in which their
+/// changes are logged.
 fn fixed_keys(old: &Config, new: &Config) -> Vec<String> {
-    let mut keys: Vec<String> = FIXED.into_iter().chain(ALSO_FIXED).map(str::to_owned).collect();
+    let with_rule = |rule| options::ALL.iter().filter(move |option| option.reload == rule);
+    let mut keys: Vec<String> = with_rule(ReloadRule::Fixed).map(|option| option.key()).collect();
+    keys.sort();
     if old.totem.transport == Transport::Knet {
-        let kept = old.links.iter().filter(|link| {
+        // The port is the only such option. A link that is added or removed is not affected.
+        let has_new_port = |link: &&Link| {
             new.links.iter().any(|new| new.number == link.number && new.port != link.port)
-        });
-        keys.extend(kept.map(|link| format!("totem.interface.{}.mcastport", link.number)));
-    } else {
-        keys.extend(SOCKET_OPTIONS.map(str::to_owned));
-        // With a nodelist this key is derived from ring0_addr.
-        keys.extend((!old.document.has_nodelist).then(|| "totem.interface.0.bindnetaddr".into()));
+        };
+        for link in old.links.iter().filter(has_new_port) {
+            let per_link = with_rule(ReloadRule::FixedPerLink);
+            keys.extend(per_link.map(|option| option.key_at(link.number.into())));
+        }
+        return keys;
+    }
+    let of_sockets = with_rule(ReloadRule::FixedWithUdp).chain(with_rule(ReloadRule::FixedPerLink));
+    let of_sockets: BTreeSet<String> = of_sockets.map(|option| option.key_at(0)).collect();
+    keys.extend(of_sockets);
+    if !old.document.has_nodelist {
+        keys.extend(with_rule(ReloadRule::FixedWithoutNodelist).map(|option| option.key_at(0)));
     }
     keys
 }
 
-/// The new keys with the fixed ones at their running values, and a log line for each fixed key
-/// that the file tries to change.
-fn without_fixed(running: &Keys, new: &Config, fixed: &[String]) -> (Keys, Vec<String>) {
-    let mut wanted = new.keys.clone();
+/// The new keys with the fixed ones at their running values, so that cmap shows what the daemon
+/// really uses. Also returns a log line for each fixed key that the file tries to change.
+fn restore_fixed_keys(cmap: &Keys, new: &Config, fixed: &[String]) -> (Keys, Vec<String>) {
+    let mut target = new.keys.clone();
     let mut ignored = Vec::new();
     for key in fixed.iter().map(String::as_str) {
-        let before = running.value(key);
-        if before == new.keys.value(key) {
+        let running = cmap.value(key);
+        if running == new.keys.value(key) {
             continue;
         }
         if new.document.keys.value(key).is_some() {
-            ignored.push(self::ignored(key));
+            ignored.push(fixed_key_notice(key));
         }
-        // What the daemon runs on is what tools are shown.
-        match before {
-            Some(value) => wanted.compute(key, value.clone()),
+        match running {
+            Some(value) => target.set_computed(key, value.clone()),
             None => {
-                wanted.remove(key);
+                target.remove(key);
             }
         }
     }
-    (wanted, ignored)
+    (target, ignored)
 }
 
-pub(crate) fn ignored(key: &str) -> String {
+fn fixed_key_notice(key: &str) -> String {
     format!("Modified entry '{key}' in corosync.conf cannot be changed at run-time")
 }
 
-fn deleted<'a>(running: &'a Keys, wanted: &'a Keys) -> impl Iterator<Item = String> + 'a {
-    let is_replaced =
-        |key: &str| REPLACED.iter().any(|p| key.starts_with(p)) && !KEPT.contains(&key);
-    let gone = running.iter().filter(move |(key, _)| is_replaced(key));
-    gone.filter(|(key, _)| wanted.value(key).is_none()).map(|(key, _)| key.to_owned())
+fn deleted_keys<'a>(cmap: &'a Keys, target: &'a Keys) -> impl Iterator<Item = String> + 'a {
+    let is_replaced = |key: &&str| REPLACED_SECTIONS.iter().any(|section| key.starts_with(section));
+    let keys = cmap.iter().map(|(key, _)| key).filter(is_replaced);
+    keys.filter(|key| target.value(key).is_none() && !is_preserved(key)).map(str::to_owned)
 }
 
-fn only_in(links: &[Link], others: &[Link]) -> Vec<(u8, Member)> {
-    let has = |number: u8, member: &Member| {
+fn is_preserved(key: &str) -> bool {
+    let mut preserved = options::ALL.iter().filter(|option| option.reload == ReloadRule::Preserved);
+    key == "nodelist.local_node_pos" || preserved.any(|option| option.key() == key)
+}
+
+fn members_only_in(links: &[Link], others: &[Link]) -> Vec<(u8, Member)> {
+    let is_in_others = |number: u8, member: &Member| {
         others.iter().any(|link| link.number == number && link.members.contains(member))
     };
-    let members = links.iter().flat_map(|l| l.members.iter().map(|m| (l.number, *m)));
-    members.filter(|(number, member)| !has(*number, member)).collect()
+    let members = links.iter().flat_map(|link| link.members.iter().map(|it| (link.number, *it)));
+    members.filter(|(number, member)| !is_in_others(*number, member)).collect()
 }
 
 #[cfg(test)]

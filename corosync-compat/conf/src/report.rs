@@ -1,32 +1,31 @@
-//! `corosync -t`: what the test of a configuration prints and returns.
+//! What `corosync -t` prints, and its exit status.
 
-use crate::{Config, Refused};
+use crate::config::Config;
+use crate::error::ConfigError;
 
-/// The outcome of a test.
+/// The result of validating a configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Verdict {
-    /// What goes to standard error (and, in the reference, to the log), line by line.
+pub struct ValidationReport {
+    /// The lines for standard error. Upstream also logs them.
     pub lines: Vec<String>,
-    /// The exit code.
     pub exit_code: u8,
 }
 
-/// What is printed when all is well; the reference logs it as its last word.
+/// The last line after a successful validation. Upstream prints it too.
 pub const EXITING: &str = "Corosync Cluster Engine exiting normally";
 
-impl Verdict {
-    /// The verdict on a configuration.
-    pub fn of(outcome: Result<&Config, &Refused>) -> Self {
+impl ValidationReport {
+    pub fn of(outcome: Result<&Config, &ConfigError>) -> Self {
         match outcome {
             Ok(config) => {
                 let mut lines = config.warnings.clone();
                 lines.push(EXITING.to_owned());
                 Self { lines, exit_code: 0 }
             }
-            Err(refused) => {
-                let code = refused.exit_code();
+            Err(error) => {
+                let code = error.exit_code();
                 let exiting = format!("Corosync Cluster Engine exiting with status {code}");
-                Self { lines: vec![refused.to_string(), exiting], exit_code: code }
+                Self { lines: vec![error.to_string(), exiting], exit_code: code }
             }
         }
     }

@@ -1,29 +1,27 @@
-//! The key that datagrams are protected with.
+//! Where to find the key that protects the cluster's datagrams.
 
 use std::fmt;
 
 use services::cmap::Value;
 
-use crate::parser::Document;
-use crate::{Kind, Refused};
+use crate::document::Document;
+use crate::error::{ConfigError, ErrorKind};
 
-/// Shortest key, in bytes.
+/// The minimum length of a key, in bytes.
 pub const MIN_LEN: usize = 128;
-/// Longest key, in bytes.
+/// The maximum length of a key, in bytes.
 pub const MAX_LEN: usize = 4096;
-/// The file that holds the key unless another is named.
+/// The key file that is used unless `keyfile` or `key` is set.
 pub const DEFAULT_FILE: &str = "/etc/corosync/authkey";
 
-/// Where the key is.
 #[derive(Clone, PartialEq, Eq)]
 pub enum KeySource {
-    /// In this file.
     File(String),
-    /// In the configuration itself.
+    /// The value of `totem.key`.
     Inline(Vec<u8>),
 }
 
-/// Says where, never what.
+/// Hides the key itself.
 impl fmt::Debug for KeySource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -34,8 +32,8 @@ impl fmt::Debug for KeySource {
 }
 
 impl KeySource {
-    /// `keyfile`, else `key`, else the default file.
-    pub(crate) fn of(document: &Document) -> Result<Self, Refused> {
+    /// `keyfile` takes precedence over `key`.
+    pub(crate) fn of(document: &Document) -> Result<Self, ConfigError> {
         let keys = &document.keys;
         if let Some(file) = keys.text("totem.keyfile") {
             return Ok(Self::File(file.to_owned()));
@@ -43,8 +41,9 @@ impl KeySource {
         let Some(value) = keys.value("totem.key") else {
             return Ok(Self::File(DEFAULT_FILE.to_owned()));
         };
-        let refuse = |reason: &str| Err(document.refuse(Kind::Plain, "totem.key", reason));
-        // The reference counts the NUL at the end of the text.
+        let refuse =
+            |reason: &str| Err(document.error_at(ErrorKind::Unprefixed, "totem.key", reason));
+        // Upstream counts the terminating NUL as part of the key.
         match value {
             Value::Text(text) if text.len() + 1 > MAX_LEN => refuse("key is too long"),
             Value::Text(text) if text.len() + 1 < MIN_LEN => refuse("key is too short"),

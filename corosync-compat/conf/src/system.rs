@@ -1,96 +1,89 @@
-//! The system section: how the daemon runs.
+//! The `system` section: the daemon's IPC, priority and state directory.
 
-use crate::parser::Document;
-use crate::{Kind, Refused};
+use crate::document::Document;
+use crate::error::{ConfigError, ErrorKind};
+use crate::options::{self, OptionValues};
 
-/// What local connections are made of.
+/// The value of `qb_ipc_type`: how local clients are connected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum IpcType {
-    /// What the system has; shared memory.
+    /// The platform's default, which is shared memory.
     #[default]
     Native,
-    /// Shared memory.
     SharedMemory,
-    /// Sockets.
     Socket,
 }
 
-/// Whether the daemon goes to the root control group for its realtime priority.
+/// Whether the daemon moves to the root cgroup, where it can get real-time priority.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum RootCgroup {
-    /// Always.
     Yes,
-    /// Never.
     No,
-    /// When it gets no realtime priority otherwise.
+    /// Only if it cannot get real-time priority otherwise.
     #[default]
     Auto,
 }
 
-/// A nice value for a daemon without realtime priority.
+/// The value of `priority`: the nice value of a daemon without real-time priority.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Nice {
-    /// Unchanged.
+    /// The nice value that the daemon was started with.
     #[default]
     Default,
     /// The highest priority.
     Max,
     /// The lowest priority.
     Min,
-    /// This one.
     Value(i32),
 }
 
-/// The system section.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct System {
-    /// What local connections are made of.
     pub ipc_type: IpcType,
-    /// Whether to ask for realtime priority.
+    /// Whether the daemon requests real-time priority.
     pub sched_rr: bool,
-    /// Its nice value otherwise.
+    /// The nice value if `sched_rr` is off.
     pub nice: Nice,
-    /// Its control group.
     pub root_cgroup: RootCgroup,
-    /// Whether knet may do without privileges.
+    /// Whether knet may run without privileges.
     pub allow_knet_handle_fallback: bool,
-    /// Where it keeps its state.
     pub state_dir: String,
 }
 
-/// Where state is kept unless set.
-pub const STATE_DIR: &str = "/var/lib/corosync";
-
 impl System {
-    pub(crate) fn of(document: &Document) -> Result<Self, Refused> {
-        let text = |name: &str| document.keys.text(&format!("system.{name}"));
+    pub(crate) fn of(document: &Document) -> Result<Self, ConfigError> {
+        let values = OptionValues::new(&document.keys);
         Ok(Self {
-            ipc_type: match text("qb_ipc_type") {
-                Some("shm") => IpcType::SharedMemory,
-                Some("socket") => IpcType::Socket,
+            ipc_type: match values.text(&options::QB_IPC_TYPE) {
+                "shm" => IpcType::SharedMemory,
+                "socket" => IpcType::Socket,
                 _ => IpcType::Native,
             },
-            sched_rr: text("sched_rr") != Some("no"),
+            sched_rr: values.text(&options::SCHED_RR) != "no",
             nice: nice(document)?,
-            root_cgroup: match text("move_to_root_cgroup") {
-                Some("yes") => RootCgroup::Yes,
-                Some("no") => RootCgroup::No,
+            root_cgroup: match values.text(&options::MOVE_TO_ROOT_CGROUP) {
+                "yes" => RootCgroup::Yes,
+                "no" => RootCgroup::No,
                 _ => RootCgroup::Auto,
             },
-            allow_knet_handle_fallback: text("allow_knet_handle_fallback") == Some("yes"),
-            state_dir: text("state_dir").unwrap_or(STATE_DIR).to_owned(),
+            allow_knet_handle_fallback: values.is_yes(&options::ALLOW_KNET_HANDLE_FALLBACK),
+            state_dir: values.text(&options::STATE_DIR).to_owned(),
         })
     }
 }
 
-fn nice(document: &Document) -> Result<Nice, Refused> {
-    let key = "system.priority";
+fn nice(document: &Document) -> Result<Nice, ConfigError> {
+    let key = &options::PRIORITY.key();
     match document.keys.text(key) {
         None | Some("") => Ok(Nice::Default),
         Some("max") => Ok(Nice::Max),
         Some("min") => Ok(Nice::Min),
         Some(text) => text.parse().map(Nice::Value).map_err(|_| {
-            document.refuse(Kind::Plain, key, format!("Priority value {text} is invalid"))
+            document.error_at(
+                ErrorKind::Unprefixed,
+                key,
+                format!("Priority value {text} is invalid"),
+            )
         }),
     }
 }

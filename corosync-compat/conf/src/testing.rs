@@ -1,6 +1,6 @@
 //! A two-node file and its host, for unit tests.
 
-use crate::{Config, Files, Host, Interface, Refused, configure, read, startable};
+use crate::{Config, ConfigError, Files, Host, Interface, configure, read, startable};
 
 pub(crate) const CONF: &str = "totem {\n version: 2\n cluster_name: shop\n transport: udpu\n}\n\
     nodelist {\n node {\n  name: alpha\n  nodeid: 1\n  ring0_addr: 192.0.2.1\n }\n \
@@ -13,11 +13,11 @@ pub(crate) fn host() -> Host {
 }
 
 /// Runs every check that the daemon runs at startup on a file named `c`.
-pub(crate) fn load(text: impl Into<Vec<u8>>) -> Result<Config, Refused> {
+pub(crate) fn load(text: impl Into<Vec<u8>>) -> Result<Config, ConfigError> {
     load_files(&Files::main("c", text))
 }
 
-pub(crate) fn load_files(files: &Files) -> Result<Config, Refused> {
+pub(crate) fn load_files(files: &Files) -> Result<Config, ConfigError> {
     let config = configure(read(files, &host())?, &host())?;
     startable(&config).map(|()| config)
 }

@@ -1,25 +1,27 @@
-//! The totem section: transport and protection.
+//! The `totem` section: the transport and the protection of datagrams.
 
+use knet::LinkMode;
+
+use crate::document::Document;
+use crate::error::{ConfigError, ErrorKind};
 use crate::host::IpVersion;
 use crate::legacy::Legacy;
-use crate::parser::Document;
+use crate::options::{self, OptionValues};
 use crate::secrets::KeySource;
 use crate::timing::Timing;
-use crate::{Kind, Refused};
 
-/// How datagrams travel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transport {
-    /// Multicast or broadcast.
+    /// UDP multicast or broadcast.
     Udp,
-    /// One datagram to each member.
+    /// UDP unicast to each member.
     Udpu,
     /// Kronosnet.
     Knet,
 }
 
 impl Transport {
-    /// Its name in the file.
+    /// The value of `totem.transport` that selects it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Udp => "udp",
@@ -29,89 +31,76 @@ impl Transport {
     }
 }
 
-/// An encryption.
+/// The value of `crypto_cipher`. The order of the variants is part of the vote on a reload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cipher {
-    /// Clear text.
     None,
-    /// AES with 128 bit keys.
     Aes128,
-    /// AES with 192 bit keys.
     Aes192,
-    /// AES with 256 bit keys.
     Aes256,
 }
 
-/// An authentication.
+/// The value of `crypto_hash`, which selects an HMAC. The order of the variants is part of the vote
+/// on a reload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hash {
-    /// None.
     None,
-    /// HMAC-MD5.
     Md5,
-    /// HMAC-SHA-1.
     Sha1,
-    /// HMAC-SHA-256.
     Sha256,
-    /// HMAC-SHA-384.
     Sha384,
-    /// HMAC-SHA-512.
     Sha512,
 }
 
-/// How datagrams are protected.
+/// How datagrams are encrypted and authenticated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Protection {
-    /// The library that the reference would use; `nss` unless set.
+    /// The crypto library that upstream would use. It has no effect here.
     pub model: String,
-    /// The encryption.
     pub cipher: Cipher,
-    /// The authentication.
     pub hash: Hash,
-    /// Where the key is; None when no key is needed.
+    /// Where the key is. `None` if datagrams are not protected.
     pub key: Option<KeySource>,
 }
 
-/// How knet uses several links.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum LinkMode {
-    /// One link at a time.
-    #[default]
-    Passive,
-    /// All links at once.
-    Active,
-    /// The links in turn.
-    RoundRobin,
-}
-
-/// The totem section.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Totem {
-    /// How datagrams travel.
     pub transport: Transport,
-    /// Whether the file said so, or a file of 1.x implied it.
+    /// Whether the file has no `transport`, so that a default applies.
     pub transport_is_implied: bool,
-    /// The cluster's name.
     pub cluster_name: Option<String>,
-    /// The version of the file that the administrator counts up.
+    /// The version of the file, which the administrator increments.
     pub config_version: u64,
-    /// Which addresses names are resolved to.
+    /// The address families to which host names are resolved.
     pub ip_version: IpVersion,
-    /// How datagrams are protected.
     pub protection: Protection,
-    /// Timers and limits.
     pub timing: Timing,
-    /// How knet uses several links.
-    pub link_mode: LinkMode,
-    /// Largest datagram, in bytes.
+    /// The knet options that apply to all links. The daemon adds the node, the links and the
+    /// overhead of its key.
+    pub knet: knet::Config,
+    /// Whether datagrams from addresses that are not in the configuration are dropped.
+    pub block_unlisted_ips: bool,
+    /// Whether direct probes may exclude a member before the consensus timeout.
+    pub fast_failover: bool,
+    /// The size of the largest datagram, in bytes.
     pub net_mtu: u32,
-    /// Whether node ids from addresses have their highest bit cleared.
+    /// Whether node IDs that are derived from addresses have their highest bit cleared.
     pub clear_node_high_bit: bool,
-    /// The node id of a file without a nodelist.
+    /// The local node's ID in a file without a nodelist.
     pub nodeid: Option<u32>,
 }
 
-/// What a `secauth` line says.
+impl Totem {
+    /// Updates the fields that follow a cmap client's changes without a reload [CONF-14].
+    pub(crate) fn update_tunables(&mut self, values: &OptionValues<'_>) {
+        self.timing = options::ring_timing(values);
+        self.knet = options::knet_config(values, self.knet.mode);
+        self.block_unlisted_ips = values.is_yes(&options::BLOCK_UNLISTED_IPS);
+        self.fast_failover = values.is_yes(&options::FAST_FAILOVER);
+    }
+}
+
+/// The meaning of a `secauth` value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Secauth {
     /// Exactly `on`, the only value that enables protection in Corosync 3.
@@ -134,17 +123,17 @@ impl Secauth {
     }
 }
 
-/// Largest datagram without knet unless set, in bytes.
+/// The default `netmtu` of udp and udpu, in bytes.
 pub const UDP_MTU: u32 = 1500;
-/// Largest packet of knet, in bytes.
+/// The default `netmtu` of knet, in bytes.
 pub const KNET_MTU: u32 = 65536;
-const LINK_MODE_MAX: usize = 64;
+const LINK_MODE_LEN_LIMIT: usize = 64;
 
-/// What the file says or implies about the transport.
+/// The transport, and whether it is a default because the file sets none.
 pub(crate) fn transport(
     document: &Document,
     legacy: &Legacy,
-) -> Result<(Transport, bool), Refused> {
+) -> Result<(Transport, bool), ConfigError> {
     match document.keys.text("totem.transport") {
         Some("udpu") => Ok((Transport::Udpu, false)),
         Some("udp") => Ok((Transport::Udp, false)),
@@ -154,7 +143,7 @@ pub(crate) fn transport(
         }
         _ => {
             let reason = "Invalid transport type. Should be udpu, udp or knet";
-            Err(document.refuse(Kind::Plain, "totem.transport", reason))
+            Err(document.error_at(ErrorKind::Unprefixed, "totem.transport", reason))
         }
     }
 }
@@ -165,15 +154,15 @@ pub fn address_version(document: &Document) -> IpVersion {
     let transport = transport(document, &Legacy::of(document));
     let transport = transport.map_or(Transport::Knet, |(transport, _)| transport);
     let version = ip_version(document, transport);
-    let count = |wanted: &str| {
-        document.keys.numbered("nodelist.node.").filter(|(_, item, _)| *item == wanted).count()
+    let count = |name: &str| {
+        document.keys.numbered("nodelist.node.").filter(|(_, item, _)| *item == name).count()
     };
     // A node without an ID takes it from its IPv4 address, even in an IPv6 cluster.
     let needs_ipv4 = version == IpVersion::V6 && count("nodeid") < count("ring0_addr");
     if needs_ipv4 { IpVersion::V6V4 } else { version }
 }
 
-/// The addresses that names are resolved to.
+/// The value of `ip_version`, whose default depends on the transport.
 pub(crate) fn ip_version(document: &Document, transport: Transport) -> IpVersion {
     match document.keys.text("totem.ip_version") {
         Some("ipv4") => IpVersion::V4,
@@ -185,8 +174,8 @@ pub(crate) fn ip_version(document: &Document, transport: Transport) -> IpVersion
     }
 }
 
-/// The protection. A file of 1.x that says nothing means on [CONF-10].
-pub(crate) fn protection(document: &Document, legacy: &Legacy) -> Result<Protection, Refused> {
+/// The cipher, hash and key. Some 1.x files imply `secauth: on` [CONF-10].
+pub(crate) fn protection(document: &Document, legacy: &Legacy) -> Result<Protection, ConfigError> {
     let keys = &document.keys;
     let is_on = match Secauth::of(document) {
         Some(Secauth::On) => true,
@@ -194,7 +183,7 @@ pub(crate) fn protection(document: &Document, legacy: &Legacy) -> Result<Protect
         // Corosync 3 peers run this file in clear text, and encrypting would split the cluster.
         // They refuse a file without a nodelist, and 1.x took such a value for "on" [CONF-4].
         Some(Secauth::Unrecognized) => !document.has_nodelist,
-        None => legacy.secauth_is_on,
+        None => legacy.implies_secauth,
     };
     let (mut cipher, mut hash) =
         if is_on { (Cipher::Aes256, Hash::Sha256) } else { (Cipher::None, Hash::None) };
@@ -216,49 +205,44 @@ pub(crate) fn protection(document: &Document, legacy: &Legacy) -> Result<Protect
     }
     if cipher != Cipher::None && hash == Hash::None {
         let reason = "crypto_cipher requires crypto_hash with value other than none";
-        let blamed = ["totem.crypto_hash", "totem.crypto_cipher"];
-        let blamed = blamed.into_iter().find(|key| keys.line(key).is_some()).unwrap_or_default();
-        return Err(document.refuse(Kind::Plain, blamed, reason));
+        let keys = [options::CRYPTO_HASH.key(), options::CRYPTO_CIPHER.key()];
+        return Err(document.error_at_first(ErrorKind::Unprefixed, keys, reason));
     }
     let is_needed = hash != Hash::None;
     let key = is_needed.then(|| KeySource::of(document)).transpose()?;
-    let model = keys.text("totem.crypto_model").unwrap_or("nss").to_owned();
+    let model = OptionValues::new(keys).text(&options::CRYPTO_MODEL).to_owned();
     Ok(Protection { model, cipher, hash, key })
 }
 
-/// How knet uses its links; said even where nothing uses it.
-pub(crate) fn link_mode(document: &Document) -> Result<LinkMode, Refused> {
-    match document.keys.text("totem.link_mode") {
-        None | Some("passive") => Ok(LinkMode::Passive),
-        Some("active") => Ok(LinkMode::Active),
-        Some("rr") => Ok(LinkMode::RoundRobin),
-        Some(mode) if mode.len() >= LINK_MODE_MAX => {
+/// The value of `link_mode`. As with upstream, it is validated with every transport.
+pub(crate) fn link_mode(document: &Document) -> Result<LinkMode, ConfigError> {
+    match OptionValues::new(&document.keys).text(&options::LINK_MODE) {
+        "passive" => Ok(LinkMode::Passive),
+        "active" => Ok(LinkMode::Active),
+        "rr" => Ok(LinkMode::RoundRobin),
+        mode if mode.len() >= LINK_MODE_LEN_LIMIT => {
             let reason = "totem.link_mode is too long";
-            Err(document.refuse(Kind::Plain, "totem.link_mode", reason))
+            Err(document.error_at(ErrorKind::Unprefixed, "totem.link_mode", reason))
         }
-        Some(mode) => {
+        mode => {
             let reason = format!(
                 "The Knet link mode \"{mode}\" specified is invalid.  It must be active, passive or rr."
             );
-            Err(document.refuse(Kind::Totem, "totem.link_mode", reason))
+            Err(document.error_at(ErrorKind::Totem, "totem.link_mode", reason))
         }
     }
 }
 
-/// The file's format.
-pub(crate) fn check_version(document: &Document) -> Result<(), Refused> {
+pub(crate) fn check_version(document: &Document) -> Result<(), ConfigError> {
     if document.keys.u32("totem.version") == Some(2) {
         return Ok(());
     }
     let reason = "This totem parser can only parse version 2 configurations.";
-    Err(document.refuse(Kind::Totem, "totem.version", reason))
+    Err(document.error_at(ErrorKind::Totem, "totem.version", reason))
 }
 
-/// Largest datagram, in bytes.
+/// The value of `netmtu`, whose default depends on the transport.
 pub(crate) fn net_mtu(document: &Document, transport: Transport) -> u32 {
-    match document.keys.u32("totem.netmtu") {
-        Some(mtu) if mtu != 0 => mtu,
-        _ if transport == Transport::Knet => KNET_MTU,
-        _ => UDP_MTU,
-    }
+    let default = if transport == Transport::Knet { KNET_MTU } else { UDP_MTU };
+    OptionValues::new(&document.keys).optional_u32(&options::NETMTU).unwrap_or(default)
 }

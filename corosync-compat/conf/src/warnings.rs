@@ -1,14 +1,15 @@
-//! What the daemon logs about a configuration that it accepts.
+//! The warnings and notices about a configuration that is accepted.
 
 use std::collections::BTreeMap;
 
 use services::cmap::Value;
 
-use crate::LocalNode;
+use crate::config::LocalNode;
+use crate::document::Document;
 use crate::legacy::Legacy;
 use crate::link::Link;
+use crate::options::{self, Ignored, OptionValues};
 use crate::quorum::{Expected, Quorum};
-use crate::parser::Document;
 use crate::totem::{Cipher, Hash, Secauth, Totem, Transport};
 
 pub(crate) fn warnings(
@@ -54,7 +55,7 @@ pub(crate) fn warnings(
         warnings.extend(redundancy_warning(document, local));
     }
     warnings.extend(secauth_warning(document, totem));
-    warnings.extend(knet_warnings(totem));
+    warnings.extend(knet_warnings(document, totem));
     warnings.extend(document.warnings.iter().cloned());
     warnings.extend(ineffective_options(document, totem));
     warnings.extend(renamed_options(document));
@@ -62,46 +63,46 @@ pub(crate) fn warnings(
     warnings
 }
 
-/// Watchdogs commonly wait 60 s, and the cluster manager needs a part of that time too.
-const RECOVERY_MAX_MS: u32 = 45_000;
+/// Watchdogs commonly wait 60 s, and Pacemaker needs a part of that time too.
+const MAX_RECOVERY_MS: u32 = 45_000;
 
-fn knet_warnings(totem: &Totem) -> impl Iterator<Item = String> {
-    let timing = &totem.timing;
+fn knet_warnings(document: &Document, totem: &Totem) -> impl Iterator<Item = String> {
+    let (values, timing) = (OptionValues::new(&document.keys), &totem.timing);
     let recovery_ms = timing.token_ms.saturating_add(timing.consensus_ms);
-    let slow = (recovery_ms > RECOVERY_MAX_MS).then(|| {
+    let slow = (recovery_ms > MAX_RECOVERY_MS).then(|| {
         format!(
             "token and consensus add up to {} s, so a new membership can take longer than a \
              watchdog waits. Lower totem.token_coefficient, for example to 125",
             recovery_ms / 1000
         )
     });
-    let zstd = (timing.knet_compression_model == "zstd").then(|| {
+    let zstd = (values.text(&options::KNET_COMPRESSION_MODEL) == "zstd").then(|| {
         "knet_compression_model zstd: this node decompresses zstd but sends uncompressed, because \
          zstd packets can crash upstream's nodes. Use lz4 or zlib for compression"
             .to_owned()
     });
-    let mtu = (timing.knet_mtu > 0 && timing.fixed_knet_mtu().is_none()).then(|| {
-        format!("knet_mtu {} is above 65535 and is ignored: the MTU is discovered", timing.knet_mtu)
-    });
+    let mtu = values.u32(&options::KNET_MTU);
+    let mtu = (mtu > 0 && totem.knet.fixed_mtu.is_none())
+        .then(|| format!("knet_mtu {mtu} is above 65535 and is ignored: the MTU is discovered"));
     let is_knet = totem.transport == Transport::Knet;
     slow.into_iter().chain(zstd).chain(mtu).filter(move |_| is_knet)
 }
 
-/// Redundant rings went with 2.x; one line says what is used instead.
+/// Corosync 3 has no redundant rings with udp and udpu. The warning names the address that is used.
 fn redundancy_warning(document: &Document, local: &LocalNode) -> Option<String> {
     let mode = document.keys.text("totem.rrp_mode").filter(|mode| *mode != "none");
     let dropped: Vec<String> = document.dropped_rings.iter().map(u8::to_string).collect();
     if mode.is_none() && dropped.is_empty() {
         return None;
     }
-    let asked = mode.map(|mode| format!("rrp_mode {mode}: ")).unwrap_or_default();
+    let configured_mode = mode.map(|mode| format!("rrp_mode {mode}: ")).unwrap_or_default();
     let unused = match dropped.is_empty() {
         true => String::new(),
         false => format!("; interface {} is not used", dropped.join(", ")),
     };
     let address = local.address;
     Some(format!(
-        "{asked}redundant rings are not supported: all traffic uses interface 0, address \
+        "{configured_mode}redundant rings are not supported: all traffic uses interface 0, address \
          {address}{unused}"
     ))
 }
@@ -122,14 +123,14 @@ pub(crate) fn notices(
                 .to_owned(),
         );
     }
-    if legacy.secauth_is_on && totem.protection.key.is_some() {
+    if legacy.implies_secauth && totem.protection.key.is_some() {
         notices.push(
             "secauth is not set: using 'secauth: on', the default of Corosync 1.x".to_owned(),
         );
     }
     // If the expected votes are not configured, votequorum logs its own notice.
     if let (true, Some(Expected::Votes(votes))) =
-        (legacy.votequorum_by_itself, quorum.map(|quorum| quorum.expected))
+        (legacy.implies_votequorum, quorum.map(|quorum| quorum.expected))
     {
         let text = format!("no quorum section: using votequorum with {votes} expected votes");
         notices.push(text);
@@ -156,14 +157,10 @@ fn secauth_warning(document: &Document, totem: &Totem) -> Option<String> {
     ))
 }
 
-/// One warning for each logging option that still works under its old name.
+/// One warning for each option that still works under its old name.
 fn renamed_options(document: &Document) -> impl Iterator<Item = String> + '_ {
-    document.keys.with_prefix("logging.").filter_map(|(key, _)| {
-        let new_name = match key.rsplit_once('.')?.1 {
-            "syslog_level" => "syslog_priority",
-            "to_file" => "to_logfile",
-            _ => return None,
-        };
+    document.keys.iter().filter_map(|(key, _)| {
+        let new_name = options::of_key(key)?.new_name?;
         let (file, line) = (&document.file, document.keys.line(key)?);
         Some(format!("{file}:{line}: {key} is obsolete: use {new_name}"))
     })
@@ -191,48 +188,47 @@ fn why_ineffective(
     key: &str,
     value: &Value,
 ) -> Option<&'static str> {
-    let (section, name) = (key.split_once('.')?.0, key.rsplit_once('.')?.1);
+    const NEEDS_KNET: &str = "only the knet transport uses this";
+    const OBSOLETE: &str = "the option is obsolete";
+    let condition = match options::of_key(key) {
+        Some(option) => option.ignored?,
+        None => condition_of_unknown_key(key)?,
+    };
     let text = value.as_text().unwrap_or_default();
-    let has_no_knet = totem.transport != Transport::Knet;
-    let is_not_yes_or_no = !matches!(text, "yes" | "no");
-    let needs_knet = (has_no_knet, "only the knet transport uses this");
-    let obsolete = "the option is obsolete";
-    let (applies, reason) = match (section, name) {
-        ("nozzle", _) | ("totem", "link_mode") => needs_knet,
-        ("totem", _) if name.starts_with("knet_") => needs_knet,
-        ("system", "allow_knet_handle_fallback") => (has_no_knet && text == "yes", needs_knet.1),
-        ("totem", "key" | "keyfile") => {
+    let lacks_knet = totem.transport != Transport::Knet;
+    let (applies, reason) = match condition {
+        Ignored::WithoutKnet => (lacks_knet, NEEDS_KNET),
+        Ignored::IfYesWithoutKnet => (lacks_knet && text == "yes", NEEDS_KNET),
+        Ignored::WithoutCrypto => {
             (totem.protection.key.is_none(), "neither secauth nor crypto_hash is on")
         }
-        ("totem", "threads") => (value.as_u32() != Some(0), obsolete),
-        ("totem", "vsftype") => (text != "none", obsolete),
-        ("totem", "crypto_type") | ("quorum", "leaving_timeout") | ("logging", "tags") => {
-            (true, obsolete)
-        }
-        ("totem", _) if name.starts_with("rrp_") => (name != "rrp_mode", obsolete),
-        (
-            "totem",
-            "block_unlisted_ips"
-            | "broadcast"
-            | "cancel_token_hold_on_retransmit"
-            | "clear_node_high_bit"
-            | "fast_failover",
-        ) => (is_not_yes_or_no, "the value must be yes or no"),
-        ("logging", "fileline" | "function_name") => {
-            (text == "on", "Systole does not log source locations")
-        }
-        ("logging", "to_logfile") if key == "logging.to_logfile" => {
+        Ignored::Obsolete => (true, OBSOLETE),
+        Ignored::ObsoleteUnlessZero => (value.as_u32() != Some(0), OBSOLETE),
+        Ignored::ObsoleteUnlessNone => (text != "none", OBSOLETE),
+        Ignored::UnlessYesOrNo => (!matches!(text, "yes" | "no"), "the value must be yes or no"),
+        Ignored::IfLoggingSource => (text == "on", "Systole does not log source locations"),
+        Ignored::WithoutLogfile => {
+            // Only the daemon's own `to_logfile` is checked, and a subsystem's file satisfies it.
+            let is_on = key == options::TO_LOGFILE.key() && matches!(text, "yes" | "on");
             let mut logging = document.keys.with_prefix("logging.");
-            let has_file = logging.any(|(key, _)| key.ends_with(".logfile"));
-            (matches!(text, "yes" | "on") && !has_file, "no logfile is set")
+            (is_on && !logging.any(|(key, _)| key.ends_with(".logfile")), "no logfile is set")
         }
-        ("system", "priority") => {
-            let uses_sched_rr = document.keys.text("system.sched_rr") != Some("no");
+        Ignored::WithSchedRr => {
+            let uses_sched_rr = OptionValues::new(&document.keys).text(&options::SCHED_RR) != "no";
             (uses_sched_rr, "it applies only with 'sched_rr: no'")
         }
-        _ => return None,
     };
     applies.then_some(reason)
+}
+
+/// A key that is not in the option table may still belong to knet or to redundant rings by its name.
+fn condition_of_unknown_key(key: &str) -> Option<Ignored> {
+    match (key.split_once('.')?.0, key.rsplit_once('.')?.1) {
+        ("nozzle", _) => Some(Ignored::WithoutKnet),
+        ("totem", name) if name.starts_with("knet_") => Some(Ignored::WithoutKnet),
+        ("totem", name) if name.starts_with("rrp_") => Some(Ignored::Obsolete),
+        _ => None,
+    }
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
 use crate::testing::{CONF, load, load_files, with_totem};
-use crate::{Files, Text, Wanted};
+use crate::{Files, SourceFile, Wanted};
 
 fn utf16(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {
     text.encode_utf16().flat_map(unit).collect()
@@ -65,7 +65,7 @@ fn comments_and_the_secret_key_are_neither_changed_nor_described() {
 fn uidgid_files_get_the_same_treatment() {
     let with = |text: &str| {
         let mut files = Files::main("c", CONF);
-        files.uidgid.push(Text { name: "u".to_owned(), bytes: text.into() });
+        files.uidgid.push(SourceFile { name: "u".to_owned(), bytes: text.into() });
         files
     };
     let config = load_files(&with("\u{feff}uidgid {\n\u{a0}uid:\u{a0}77\n}\n")).unwrap();

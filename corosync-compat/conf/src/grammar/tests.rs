@@ -1,15 +1,15 @@
 use super::*;
 
-fn reason(text: &str) -> Option<(u32, &'static str)> {
-    steps(text.as_bytes()).1.map(|bad| (bad.line, bad.reason))
+fn reason(text: &str) -> Option<(u32, String)> {
+    statements(text.as_bytes()).1.map(|bad| (bad.line, bad.error.to_string()))
 }
 
 fn items(text: &[u8]) -> Vec<(String, String)> {
-    let (steps, bad) = steps(text);
+    let (statements, bad) = statements(text);
     assert_eq!(bad, None);
-    let items = steps.into_iter().filter_map(|step| match step.what {
-        What::Item { path, value, .. } => Some((path, String::from_utf8(value).unwrap())),
-        What::Open { .. } | What::Close { .. } => None,
+    let items = statements.into_iter().filter_map(|statement| match statement.kind {
+        StatementKind::Item { path, value, .. } => Some((path, String::from_utf8(value).unwrap())),
+        StatementKind::Open { .. } | StatementKind::Close { .. } => None,
     });
     items.collect()
 }
@@ -35,7 +35,7 @@ fn every_bad_line_is_named() {
         ("  {\n", 1, "Missing section name before opening bracket '{'"),
     ];
     for (text, line, expected) in cases {
-        assert_eq!(reason(text), Some((line, expected)), "{text:?}");
+        assert_eq!(reason(text), Some((line, expected.to_owned())), "{text:?}");
     }
 }
 
@@ -43,28 +43,28 @@ fn every_bad_line_is_named() {
 fn lengths_are_limited() {
     let line = |len: usize| format!("k: {}", "x".repeat(len - 3));
     assert_eq!(reason(&format!("{}\n", line(510))), None);
-    assert_eq!(reason(&format!("{}\n", line(511))), Some((1, "Line too long")));
+    assert_eq!(reason(&format!("{}\n", line(511))), Some((1, "Line too long".to_owned())));
     assert_eq!(reason(&line(510)), None);
-    assert_eq!(reason(&line(511)), Some((1, "Line too long")));
+    assert_eq!(reason(&line(511)), Some((1, "Line too long".to_owned())));
     let deep = "a {\n".repeat(127);
-    assert_eq!(reason(&deep), Some((127, "Missing closing brace")));
+    assert_eq!(reason(&deep), Some((127, "Missing closing brace".to_owned())));
     let deeper = "a {\n".repeat(128);
     let too_long = "Start of section makes total cmap path too long";
-    assert_eq!(reason(&deeper), Some((128, too_long)));
+    assert_eq!(reason(&deeper), Some((128, too_long.to_owned())));
     let long_key = format!("{}: 1\n", "k".repeat(254));
-    assert_eq!(reason(&long_key), Some((1, "New key makes total cmap path too long")));
+    assert_eq!(reason(&long_key), Some((1, "New key makes total cmap path too long".to_owned())));
     assert_eq!(reason(&format!("{}: 1\n", "k".repeat(253))), None);
 }
 
 #[test]
 fn bytes_that_are_no_text_do_not_confuse() {
-    assert_eq!(reason("a: b\0c\nd: e\n"), Some((1, "Line too long")));
+    assert_eq!(reason("a: b\0c\nd: e\n"), Some((1, "Line too long".to_owned())));
     assert_eq!(items(b"\0rest\nd: e\n"), [("d".to_owned(), "e".to_owned())]);
     assert_eq!(items(b"a: b\0c"), [("a".to_owned(), "b".to_owned())]);
-    let (found, bad) = steps(b"k: \xff\xfe\n");
+    let (found, bad) = statements(b"k: \xff\xfe\n");
     assert_eq!(bad, None);
     assert_eq!(
-        found[0].what,
-        What::Item { path: "k".into(), key: "k".into(), value: vec![255, 254] }
+        found[0].kind,
+        StatementKind::Item { path: "k".into(), key: "k".into(), value: vec![255, 254] }
     );
 }

@@ -41,14 +41,14 @@ fn only_names_that_are_used_need_a_resolver() {
 #[test]
 fn a_node_may_be_found_by_what_its_name_resolves_to() {
     let mut keys = Keys::default();
-    keys.compute("nodelist.node.0.name", services::cmap::Value::text("other"));
-    keys.compute("nodelist.node.1.name", services::cmap::Value::text("alias"));
+    keys.set_computed("nodelist.node.0.name", services::cmap::Value::text("other"));
+    keys.set_computed("nodelist.node.1.name", services::cmap::Value::text("alias"));
     let address: IpAddr = "10.0.0.5".parse().unwrap();
     let mut host = Host { nodename: "me".to_owned(), ..Host::default() };
     host.interfaces.push(Interface { address, prefix_len: 8, name: Some("me.lan".to_owned()) });
     assert_eq!(host.local_position(&keys), None);
     host.addresses.insert("alias".to_owned(), vec![address]);
     assert_eq!(host.local_position(&keys), Some(1));
-    keys.compute("nodelist.node.2.name", services::cmap::Value::text("me.lan"));
+    keys.set_computed("nodelist.node.2.name", services::cmap::Value::text("me.lan"));
     assert_eq!(host.local_position(&keys), Some(2));
 }

@@ -2,7 +2,7 @@ use std::net::IpAddr;
 
 use crate::quorum::Expected;
 use crate::totem::{Cipher, Hash, Transport};
-use crate::{Config, Files, Host, Interface, Refused, Text, configure, read, startable};
+use crate::{Config, ConfigError, Files, Host, Interface, SourceFile, configure, read, startable};
 use sansio::cluster::Node;
 
 fn host() -> Host {
@@ -18,7 +18,7 @@ fn host() -> Host {
     }
 }
 
-fn config(text: &str) -> Result<Config, Refused> {
+fn config(text: &str) -> Result<Config, ConfigError> {
     configure(read(&Files::main("c", text), &host())?, &host())
 }
 
@@ -38,7 +38,7 @@ fn a_multicast_file_with_the_plugin_starts_as_it_did() {
     assert_eq!((config.totem.transport, config.totem.transport_is_implied), (Transport::Udp, true));
     let protection = &config.totem.protection;
     assert_eq!((protection.cipher, protection.hash), (Cipher::Aes256, Hash::Sha256));
-    assert!(config.legacy.starts_pacemakerd && config.legacy.votequorum_by_itself);
+    assert!(config.legacy.starts_pacemakerd && config.legacy.implies_votequorum);
     assert_eq!(config.local.node, Node(u32::from_be_bytes([192, 168, 5, 11])));
     let link = &config.links[0];
     assert_eq!((link.multicast.unwrap().to_string(), link.port), ("226.94.1.1".to_owned(), 5405));
@@ -55,7 +55,7 @@ fn the_remedy_is_one_line_and_changes_nothing_else() {
     assert_eq!(startable(&config), Ok(()));
     let quorum = config.quorum.as_ref().unwrap();
     assert_eq!((quorum.expected, quorum.waits_for_all()), (Expected::Votes(3), false));
-    assert!(config.legacy.secauth_is_on && !config.legacy.starts_pacemakerd);
+    assert!(config.legacy.implies_secauth && !config.legacy.starts_pacemakerd);
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn without_the_plugin_nothing_is_added() {
     let config = config(MULTICAST).unwrap();
     assert_eq!(config.quorum, None);
     assert_eq!(config.totem.protection.hash, Hash::None);
-    assert!(!config.legacy.names_pacemaker && config.legacy.implies_udp);
+    assert!(!config.legacy.loads_pacemaker && config.legacy.implies_udp);
 }
 
 #[test]
@@ -81,9 +81,9 @@ fn what_the_file_says_of_keys_stands() {
 #[test]
 fn the_plugin_may_be_named_in_a_file_of_its_own() {
     let mut files = Files::main("c", MULTICAST);
-    files.service.push(Text { name: "s".to_owned(), bytes: plugin(1).into_bytes() });
+    files.service.push(SourceFile { name: "s".to_owned(), bytes: plugin(1).into_bytes() });
     let config = configure(read(&files, &host()).unwrap(), &host()).unwrap();
-    assert!(config.legacy.votequorum_by_itself && config.legacy.secauth_is_on);
+    assert!(config.legacy.implies_votequorum && config.legacy.implies_secauth);
     files.service[0].bytes = b"service {\n".to_vec();
     let refused = read(&files, &host()).unwrap_err();
     assert_eq!(refused.to_string(), "parser error: s:1: Missing closing brace");

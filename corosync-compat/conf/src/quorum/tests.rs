@@ -1,7 +1,7 @@
 use crate::quorum::{Expected, TieBreaker};
-use crate::{Files, Host, Refused, configure, read, startable};
+use crate::{ConfigError, Files, Host, configure, read, startable};
 
-fn quorum(lines: &str, votes: &[u32]) -> Result<super::Quorum, Refused> {
+fn quorum(lines: &str, votes: &[u32]) -> Result<super::Quorum, ConfigError> {
     let nodes: String = votes
         .iter()
         .zip(1..)

@@ -84,7 +84,7 @@ fn keys_of_udpu_need_a_restart_those_of_knet_do_not() {
         [(&clear, &keyed, true), (&keyed, &clear, false), (&keyed, &keyed, true)]
     {
         let refused = plan(old, &old.keys, new, differ).unwrap_err();
-        let RefusedReload::RestartNeeded { reason } = refused else { panic!("{refused:?}") };
+        let ReloadError::RestartNeeded { reason } = refused else { panic!("{refused:?}") };
         assert!(reason.contains("restart needed"));
     }
     assert!(plan(&keyed, &keyed.keys, &keyed, false).is_ok());
@@ -97,9 +97,9 @@ fn addresses_and_the_own_id_stay() {
     let old = config(UDPU, &[A, B], "");
     let moved = config(UDPU, &[A, "nodeid: 2\nname: b\nring0_addr: 10.0.0.9"], "");
     let refused = plan(&old, &old.keys, &moved, false).unwrap_err();
-    let RefusedReload::LinkChanged { details, .. } = refused else { panic!("{refused:?}") };
+    let ReloadError::LinkChanged { details, .. } = refused else { panic!("{refused:?}") };
     assert!(details[0].contains("addr changed from 10.0.0.2 to 10.0.0.9"), "{details:?}");
     let renumbered = config(UDPU, &["nodeid: 7\nname: a\nring0_addr: 10.0.0.1", B], "");
     let refused = plan(&old, &old.keys, &renumbered, false).unwrap_err();
-    assert!(matches!(refused, RefusedReload::LocalNodeChanged { .. }));
+    assert!(matches!(refused, ReloadError::LocalNodeChanged { .. }));
 }

@@ -3,9 +3,9 @@ use super::*;
 fn timing(settings: &[(&str, u32)], members: u32) -> Timing {
     let mut keys = Keys::default();
     for (name, value) in settings {
-        keys.compute(format!("totem.{name}"), Value::U32(*value));
+        keys.set_computed(format!("totem.{name}"), Value::U32(*value));
     }
-    Timing::of(&keys, members)
+    effective(&keys, members)
 }
 
 fn computed(t: &Timing) -> [u32; 4] {

@@ -1,7 +1,7 @@
 use crate::system::Nice;
 use crate::testing::{CONF, load, load_files, with_totem};
 use crate::totem::{Hash, Transport};
-use crate::{Files, Text};
+use crate::{Files, SourceFile};
 
 #[test]
 fn secauth_is_on_only_for_the_word_that_upstream_knows() {
@@ -37,10 +37,10 @@ fn values_that_upstream_starts_with_are_accepted() {
 fn a_broken_file_in_service_d_does_not_stop_a_file_with_a_nodelist() {
     let mut files = Files::main("c", CONF);
     let bytes = b"service {\n name: pacemaker\n".to_vec();
-    files.service.push(Text { name: "s".to_owned(), bytes });
+    files.service.push(SourceFile { name: "s".to_owned(), bytes });
     let config = load_files(&files).unwrap();
     assert_eq!(config.warnings, ["ignoring s: line 2: Missing closing brace"]);
-    assert!(!config.legacy.names_pacemaker);
+    assert!(!config.legacy.loads_pacemaker);
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn a_key_with_a_space_is_refused_with_the_characters_that_are_allowed() {
 #[test]
 fn an_impossible_knet_mtu_is_ignored_with_a_warning() {
     let config = load(with_totem("knet_mtu: 70000").replace("udpu", "knet")).unwrap();
-    assert_eq!(config.totem.timing.fixed_knet_mtu(), None);
+    assert_eq!(config.totem.knet.fixed_mtu, None);
     assert!(config.warnings.iter().any(|line| line.contains("knet_mtu 70000 is above 65535")));
 }
 

@@ -27,7 +27,7 @@ fn a_good_file_passes_both() {
     let folder = Folder::new(GOOD);
     assert_eq!(folder.tested_by_reference().1, 0);
     let config = folder.ours().expect("a good file");
-    assert_eq!(corosync_conf::report::Verdict::of(Ok(&config)).exit_code, 0);
+    assert_eq!(corosync_conf::report::ValidationReport::of(Ok(&config)).exit_code, 0);
 }
 
 #[test]

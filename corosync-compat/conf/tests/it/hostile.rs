@@ -1,17 +1,17 @@
 //! Texts that nobody means well with: the fuzz corpus, mutations of it, and sizes.
 
-use corosync_conf::report::Verdict;
-use corosync_conf::{Config, Files, Refused, configure, read, startable};
+use corosync_conf::report::ValidationReport;
+use corosync_conf::{Config, ConfigError, Files, configure, read, startable};
 use sansio::Rng;
 
 use crate::reference::{corpus, host};
 
 const MUTATIONS: usize = 150;
 
-fn tried(bytes: &[u8]) -> Result<Config, Refused> {
+fn tried(bytes: &[u8]) -> Result<Config, ConfigError> {
     let host = host();
     let outcome = configure(read(&Files::main("c", bytes), &host)?, &host);
-    let verdict = Verdict::of(outcome.as_ref());
+    let verdict = ValidationReport::of(outcome.as_ref());
     assert_eq!(verdict.exit_code == 0, outcome.is_ok());
     outcome.inspect(|config| drop(startable(config)))
 }

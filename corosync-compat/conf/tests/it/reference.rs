@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use corosync_conf::{Config, Files, Host, Interface, Refused, Text, configure, read};
+use corosync_conf::{Config, ConfigError, Files, Host, Interface, SourceFile, configure, read};
 
 /// The name that the host has in the namespaces.
 pub(crate) const NODENAME: &str = "alpha.example";
@@ -41,7 +41,7 @@ impl Folder {
 
     /// The same texts for our reader.
     pub(crate) fn files(&self) -> Files {
-        let text = |path: PathBuf| Text {
+        let text = |path: PathBuf| SourceFile {
             bytes: std::fs::read(&path).expect("the test's file"),
             name: path.display().to_string(),
         };
@@ -50,7 +50,7 @@ impl Folder {
         Files { main: text(self.path.join("corosync.conf")), uidgid, service: Vec::new() }
     }
 
-    pub(crate) fn ours(&self) -> Result<Config, Refused> {
+    pub(crate) fn ours(&self) -> Result<Config, ConfigError> {
         let host = host();
         configure(read(&self.files(), &host)?, &host)
     }
@@ -136,7 +136,7 @@ impl Drop for Batch {
 }
 
 /// What we make of a text by itself, as a file named `c`.
-pub(crate) fn ours(text: &str) -> Result<Config, Refused> {
+pub(crate) fn ours(text: &str) -> Result<Config, ConfigError> {
     let host = host();
     configure(read(&Files::main("c", text), &host)?, &host)
 }

@@ -6,11 +6,11 @@
 
 mod arguments;
 mod boot;
+mod config_files;
+mod host_info;
 mod knet_keys;
 mod logs;
-mod host_info;
 mod protection;
-mod config_files;
 mod resolver;
 mod sockets;
 mod zero_copy;

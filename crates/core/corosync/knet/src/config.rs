@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use crate::{Compression, NodeId};
 
-/// Everything that corosync.conf says about knet.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The settings of knet. `Default` sets them all to zero, as a base for tests; the defaults of
+/// corosync.conf are in the option table of `corosync-conf`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Config {
     /// The local node.
     pub node: NodeId,
@@ -30,9 +31,10 @@ pub struct Config {
 }
 
 /// How a sender uses the links to one peer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LinkMode {
     /// Only the link with the highest priority.
+    #[default]
     Passive,
     /// All links for every packet.
     Active,
@@ -41,7 +43,7 @@ pub enum LinkMode {
 }
 
 /// One network that connects the nodes.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LinkConfig {
     /// The address of each node, including the local one.
     pub addresses: BTreeMap<NodeId, SocketAddr>,

@@ -1,63 +1,27 @@
-//! The configuration map of a running daemon: what it shows, and what it reacts to.
+//! The configuration map (cmap) of the running daemon: its keys, its clients, and the changes of
+//! keys that the daemon itself reacts to.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use corosync_conf::reload::Change;
 use corosync_conf::{Config, Keys};
 use corosync_proto::{MapValue, View};
-use sansio::edge::Who;
-use services::cmap::service::Service;
-use services::cmap::sync::{self, VersionCheck};
+use sansio::cluster::Node;
+use sansio::edge::{Conn, Frame, Who};
+use services::cmap::service::{Output as CmapOutput, Service};
+use services::cmap::stats::Stats;
+use services::cmap::sync::{self, Message, Verdict, VersionCheck};
 use services::cmap::{Event, Notice, PREFIX, Store, Tracker, Value, access};
-
-/// The map with its clients and its part in synchronization.
-#[derive(Clone, Debug)]
-pub(crate) struct Map {
-    pub(crate) store: Store,
-    pub(crate) service: Service,
-    pub(crate) version: VersionCheck,
-    users: Tracker,
-    cancel_wait: Tracker,
-    config_version: Tracker,
-    logging: Tracker,
-    shutdown_timeout: Tracker,
-    settings: [Tracker; 2],
-    orders: [Tracker; 3],
-    /// The keys that messages have been counted under, by message and way.
-    counted: BTreeMap<(i32, &'static str), String>,
-}
-
-/// What a change of the map asks of the daemon.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reaction {
-    /// Let somebody in or no longer.
-    Allow(Who, bool),
-    /// An administrator does not want to wait for all any more.
-    CancelWaitForAll,
-    /// The configuration's version has changed.
-    NewVersion,
-    /// A timer of totem or the quorum section.
-    Settings,
-    /// Logging.
-    Logging,
-    /// `cfg.shutdown_timeout` has this value now, in milliseconds.
-    ShutdownTimeout(Option<u32>),
-    /// An administrator wants the ring formed anew.
-    ForceGather,
-    /// Keep what the flight recorder has.
-    DumpRecording,
-    /// Log how things stand.
-    DumpState,
-}
 
 const CANCEL_WAIT_FOR_ALL: &str = "quorum.cancel_wait_for_all";
 const FORCE_GATHER: &str = "runtime.force_gather";
 const DUMP_RECORDING: &str = "runtime.blackbox.dump_flight_data";
 const DUMP_STATE: &str = "runtime.blackbox.dump_state";
-const ANY: i32 = Event::Add as i32 | Event::Modify as i32 | Event::Delete as i32;
+/// The keys that an administrator sets to trigger an action.
+const TRIGGER_KEYS: [&str; 3] = [FORCE_GATHER, DUMP_RECORDING, DUMP_STATE];
 
-/// Services by number: their names to tools, and how many kinds of message
-/// their nodes exchange. Pload, the reference's load test, is shown and does
-/// nothing.
+/// The number of each service, its name in cmap, and how many message types it has. Pload,
+/// upstream's load test, is listed for the tools but is not implemented.
 const SERVICES: [(u16, &str, u16); 8] = [
     (0, "cmap", 1),
     (1, "cfg", 5),
@@ -69,27 +33,80 @@ const SERVICES: [(u16, &str, u16); 8] = [
     (7, "wd", 0),
 ];
 
-impl Map {
+#[derive(Clone, Debug)]
+pub(crate) struct ConfigMap {
+    store: Store,
+    service: Service,
+    clients: BTreeSet<Conn>,
+    /// Compares `totem.config_version` with that of the other members.
+    version_check: VersionCheck,
+    trackers: Trackers,
+    /// A cache of the names of the message counters, by message ID and direction.
+    counter_keys: BTreeMap<(i32, Direction), String>,
+    /// Set while a reload changes the keys. It applies all settings together at its end.
+    is_reloading: bool,
+}
+
+/// The daemon's own trackers.
+#[derive(Clone, Debug)]
+struct Trackers {
+    uidgid: Tracker,
+    cancel_wait_for_all: Tracker,
+    config_version: Tracker,
+    logging: Tracker,
+    shutdown_timeout: Tracker,
+    totem_and_quorum: [Tracker; 2],
+    triggers: [Tracker; 3],
+}
+
+/// What the daemon must do because a key has changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reaction {
+    /// Allow a user or group to connect, or stop allowing it.
+    SetAccess(Who, bool),
+    CancelWaitForAll,
+    /// Send the new `totem.config_version` to the other members.
+    AnnounceVersion,
+    /// Apply the keys below `totem.` and `quorum.`.
+    ApplySettings,
+    ApplyLogging,
+    /// Apply `cfg.shutdown_timeout`, which is in milliseconds.
+    SetShutdownTimeout(Option<u32>),
+    /// Form a new ring.
+    ForceGather,
+    /// Save the flight recording.
+    DumpRecording,
+    /// Log the state of the ring and the services.
+    DumpState,
+}
+
+/// Whether a service's message is received or sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Direction {
+    Rx,
+    Tx,
+}
+
+impl ConfigMap {
     pub(crate) fn new(config: &Config) -> Self {
         let mut store = Store::new();
-        let mut track = |key: &str, wanted| store.track(Some(key), wanted).expect("known flags");
+        // The trackers come first, so that the daemon also reacts to the keys of the files.
         let mut this = Self {
-            users: track("uidgid.", ANY | PREFIX),
-            cancel_wait: track(CANCEL_WAIT_FOR_ALL, Event::Add as i32 | Event::Modify as i32),
-            config_version: track(sync::CONFIG_VERSION, ANY),
-            logging: track("logging.", ANY | PREFIX),
-            shutdown_timeout: track("cfg.shutdown_timeout", ANY),
-            settings: [track("totem.", ANY | PREFIX), track("quorum.", ANY | PREFIX)],
-            orders: [FORCE_GATHER, DUMP_RECORDING, DUMP_STATE].map(|key| track(key, ANY)),
+            trackers: Trackers::new(&mut store),
             store,
             service: Service::new(),
-            version: VersionCheck::new(),
-            counted: BTreeMap::new(),
+            clients: BTreeSet::new(),
+            version_check: VersionCheck::new(),
+            counter_keys: BTreeMap::new(),
+            is_reloading: false,
         };
         for (key, value) in config.keys.iter() {
             this.set(key, value.clone());
         }
-        this.describe(config.quorum.is_some());
+        this.add_service_keys(config.quorum.is_some());
+        for key in TRIGGER_KEYS {
+            this.set(key, Value::text("no"));
+        }
         access::protect(&mut this.store).expect("nothing is protected yet");
         if config.quorum.is_some() {
             access::protect_votequorum(&mut this.store).expect("nothing of it is protected yet");
@@ -97,32 +114,27 @@ impl Map {
         this
     }
 
-    fn describe(&mut self, counts_votes: bool) {
-        for (number, name, kinds) in SERVICES {
-            if name == "votequorum" && !counts_votes {
-                continue;
-            }
-            let loaded = format!("internal_configuration.service.{number}");
-            self.set(&format!("{loaded}.name"), Value::text(format!("corosync_{name}")));
-            self.set(&format!("{loaded}.ver"), Value::U32(0));
-            self.set(&format!("runtime.services.{name}.service_id"), Value::U16(number));
-            for kind in 0..kinds {
-                for way in ["rx", "tx"] {
-                    self.set(&format!("runtime.services.{name}.{kind}.{way}"), Value::U64(0));
-                }
-            }
-        }
-        for key in [FORCE_GATHER, DUMP_RECORDING, DUMP_STATE] {
-            self.set(key, Value::text("no"));
-        }
+    pub(crate) fn store(&self) -> &Store {
+        &self.store
     }
 
-    /// Sets a key whose name is the daemon's own.
+    /// For the watchdog service, which keeps its settings and its state in cmap.
+    pub(crate) fn store_mut(&mut self) -> &mut Store {
+        &mut self.store
+    }
+
+    /// A copy of all keys, for comparison with a configuration.
+    pub(crate) fn snapshot(&self) -> Keys {
+        self.store.iter().map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    }
+
+    /// Sets a key whose name is known to be valid: the daemon has built it, or the parser has
+    /// checked it.
     pub(crate) fn set(&mut self, key: &str, value: Value) {
-        // A node number is all that varies in such names.
         self.store.set(key, value).unwrap_or_else(|status| unreachable!("{key}: {status}"));
     }
 
+    /// Sets a key for a service.
     pub(crate) fn publish(&mut self, key: &str, value: MapValue) {
         let value = match value {
             MapValue::U8(value) => Value::U8(value),
@@ -132,57 +144,85 @@ impl Map {
         self.set(key, value);
     }
 
-    /// Counts a message of a service, sent (`tx`) or received (`rx`).
-    pub(crate) fn count(&mut self, message: &[u8], way: &'static str) {
+    /// Deletes a key if it exists.
+    pub(crate) fn delete(&mut self, key: &str) {
+        let _ = self.store.delete(key);
+    }
+
+    /// Counts a service's message under `runtime.services.`. Unknown types are not counted.
+    pub(crate) fn count_message(&mut self, message: &[u8], direction: Direction) {
         let Ok((id, _)) = View::message(message) else { return };
-        if let Some(key) = self.counted.get(&(id, way)) {
+        if let Some(key) = self.counter_keys.get(&(id, direction)) {
             let _ = self.store.count(key, 1);
             return;
         }
-        let (service, kind) = (id >> 16, id & 0xffff);
-        let named = SERVICES.iter().find(|(number, ..)| i32::from(*number) == service);
-        if let Some((_, name, _)) = named {
-            let key = format!("runtime.services.{name}.{kind}.{way}");
-            // Kinds of message that are not known are not counted.
+        let (service, message_type) = (id >> 16, id & 0xffff);
+        let known = SERVICES.iter().find(|(number, ..)| i32::from(*number) == service);
+        if let Some((_, name, _)) = known {
+            let key = direction.counter_key(name, message_type);
             if self.store.count(&key, 1).is_ok() {
-                self.counted.insert((id, way), key);
+                self.counter_keys.insert((id, direction), key);
             }
         }
     }
 
-    /// What a change that this daemon tracks means.
-    pub(crate) fn react(&mut self, notice: &Notice) -> Option<Reaction> {
-        if notice.tracker == self.users {
-            let (who, number) = who(&notice.key)?;
-            return Some(Reaction::Allow(who, self.is_allowed(who, number)));
+    /// Changes the keys for a reload, and returns the notifications. The caller routes them, and
+    /// then calls [`ConfigMap::end_reload`].
+    pub(crate) fn begin_reload(&mut self, changes: Vec<Change>) -> Vec<CmapOutput> {
+        debug_assert!(!self.is_reloading, "no reaction to a key starts a reload");
+        self.is_reloading = true;
+        for change in changes {
+            match change {
+                Change::Delete(key) => self.delete(&key),
+                Change::Set(key, value) => self.set(&key, value),
+            }
         }
-        if notice.tracker == self.config_version {
-            self.version.changed(&self.store);
-            return Some(Reaction::NewVersion);
-        }
-        if notice.tracker == self.logging {
-            return Some(Reaction::Logging);
-        }
-        if notice.tracker == self.shutdown_timeout {
-            return Some(Reaction::ShutdownTimeout(notice.new.as_ref().and_then(Value::as_u32)));
-        }
-        if self.settings.contains(&notice.tracker) && notice.key != CANCEL_WAIT_FOR_ALL {
-            return Some(Reaction::Settings);
-        }
-        if self.orders.contains(&notice.tracker) {
-            return self.order(&notice.key);
-        }
-        let asked = notice.tracker == self.cancel_wait
-            && notice.new.as_ref().and_then(Value::as_u8) == Some(1);
-        if asked {
-            self.set(CANCEL_WAIT_FOR_ALL, Value::U8(0));
-        }
-        asked.then_some(Reaction::CancelWaitForAll)
+        self.take_notifications()
     }
 
-    /// Only the first order goes back to "no": scripts write a new text into
-    /// the others each time.
-    fn order(&mut self, key: &str) -> Option<Reaction> {
+    pub(crate) fn end_reload(&mut self) {
+        self.is_reloading = false;
+    }
+
+    /// The notifications of all changes since the last call, for clients and for the daemon.
+    pub(crate) fn take_notifications(&mut self) -> Vec<CmapOutput> {
+        self.service.notices(&mut self.store)
+    }
+
+    /// What the daemon must do about a notification from one of its own trackers.
+    pub(crate) fn react(&mut self, notice: &Notice) -> Option<Reaction> {
+        let (trackers, tracker) = (&self.trackers, notice.tracker);
+        if tracker == trackers.uidgid {
+            let (account, id) = account_of_key(&notice.key)?;
+            return Some(Reaction::SetAccess(account, self.is_allowed(account, id)));
+        }
+        if tracker == trackers.config_version {
+            self.version_check.changed(&self.store);
+            return Some(Reaction::AnnounceVersion);
+        }
+        if tracker == trackers.logging {
+            return (!self.is_reloading).then_some(Reaction::ApplyLogging);
+        }
+        if tracker == trackers.shutdown_timeout {
+            return Some(Reaction::SetShutdownTimeout(notice.new.as_ref().and_then(Value::as_u32)));
+        }
+        if trackers.totem_and_quorum.contains(&tracker) && notice.key != CANCEL_WAIT_FOR_ALL {
+            return (!self.is_reloading).then_some(Reaction::ApplySettings);
+        }
+        if trackers.triggers.contains(&tracker) {
+            return self.react_to_trigger(&notice.key);
+        }
+        let is_cancelled = tracker == trackers.cancel_wait_for_all
+            && notice.new.as_ref().and_then(Value::as_u8) == Some(1);
+        if is_cancelled {
+            self.set(CANCEL_WAIT_FOR_ALL, Value::U8(0));
+        }
+        is_cancelled.then_some(Reaction::CancelWaitForAll)
+    }
+
+    /// Only `runtime.force_gather` is reset to "no". Scripts write a new value to the other keys
+    /// each time.
+    fn react_to_trigger(&mut self, key: &str) -> Option<Reaction> {
         if self.store.text(key) == Some("no") {
             return None;
         }
@@ -196,29 +236,142 @@ impl Map {
         }
     }
 
-    /// Keys set by tools count like those of the file.
-    fn is_allowed(&self, who: Who, number: u32) -> bool {
-        let kind = if matches!(who, Who::User(_)) { "uid" } else { "gid" };
+    /// The files set keys below `uidgid.config.`, and clients below `uidgid.`. Either is enough.
+    fn is_allowed(&self, account: Who, id: u32) -> bool {
+        let kind = if matches!(account, Who::User(_)) { "uid" } else { "gid" };
         ["uidgid", "uidgid.config"].iter().any(|prefix| {
-            let value = self.store.value(&format!("{prefix}.{kind}.{number}"));
+            let value = self.store.value(&format!("{prefix}.{kind}.{id}"));
             value.and_then(Value::as_u8) == Some(1)
         })
     }
 
-    /// The map as a configuration, for the comparison with a new one.
-    pub(crate) fn running(&self) -> Keys {
-        self.store.iter().map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    fn add_service_keys(&mut self, has_votequorum: bool) {
+        for (number, name, message_types) in SERVICES {
+            if name == "votequorum" && !has_votequorum {
+                continue;
+            }
+            let prefix = format!("internal_configuration.service.{number}");
+            self.set(&format!("{prefix}.name"), Value::text(format!("corosync_{name}")));
+            self.set(&format!("{prefix}.ver"), Value::U32(0));
+            self.set(&format!("runtime.services.{name}.service_id"), Value::U16(number));
+            for message_type in 0..message_types {
+                for direction in [Direction::Rx, Direction::Tx] {
+                    self.set(&direction.counter_key(name, message_type.into()), Value::U64(0));
+                }
+            }
+        }
     }
 }
 
-fn who(key: &str) -> Option<(Who, u32)> {
+/// The clients of the cmap service. Those of the other services belong to `services::Services`.
+impl ConfigMap {
+    pub(crate) fn add_client(&mut self, conn: Conn) {
+        self.clients.insert(conn);
+        self.service.accepted(conn);
+    }
+
+    /// Returns whether the connection was a cmap client.
+    pub(crate) fn remove_client(&mut self, conn: Conn) -> bool {
+        let is_client = self.clients.remove(&conn);
+        if is_client {
+            self.service.closed(conn, &mut self.store);
+        }
+        is_client
+    }
+
+    pub(crate) fn is_client(&self, conn: Conn) -> bool {
+        self.clients.contains(&conn)
+    }
+
+    pub(crate) fn has_clients(&self) -> bool {
+        !self.clients.is_empty()
+    }
+
+    pub(crate) fn on_request(
+        &mut self,
+        conn: Conn,
+        frame: &Frame,
+        stats: &dyn Stats,
+    ) -> Vec<CmapOutput> {
+        self.service.request(conn, frame, &mut self.store, stats)
+    }
+
+    /// Whether any client tracks statistics.
+    pub(crate) fn tracks_stats(&self) -> bool {
+        self.service.tracks_stats()
+    }
+
+    /// The notifications of tracked statistics that have changed since the last call.
+    pub(crate) fn poll_stats(&mut self, stats: &dyn Stats) -> Vec<CmapOutput> {
+        self.service.poll_stats(stats)
+    }
+
+    /// The notifications for the clients that track statistics keys which are added or deleted.
+    pub(crate) fn stats_notifications(
+        &self,
+        event: Event,
+        keys: impl IntoIterator<Item = (String, Value)>,
+    ) -> Vec<(Conn, Frame)> {
+        let outputs = keys
+            .into_iter()
+            .flat_map(|(key, value)| self.service.stats_key_changed(event, &key, &value));
+        let frames = outputs.filter_map(|output| match output {
+            CmapOutput::Send { conn, frame } => Some((conn, frame)),
+            _ => None,
+        });
+        frames.collect()
+    }
+}
+
+/// The cmap service's part in a synchronization: the members compare `totem.config_version`.
+impl ConfigMap {
+    /// `continuing` is the number of members that come from this node's previous ring.
+    pub(crate) fn begin_version_check(&mut self, continuing: usize) {
+        self.version_check.begin(&self.store, continuing);
+    }
+
+    pub(crate) fn on_version_message(&mut self, me: Node, from: Node, message: &Message) {
+        self.version_check.received(&mut self.store, me, from, message);
+    }
+
+    pub(crate) fn end_version_check(&mut self) -> Verdict {
+        self.version_check.activate()
+    }
+}
+
+impl Trackers {
+    fn new(store: &mut Store) -> Self {
+        const SET: i32 = Event::Add as i32 | Event::Modify as i32;
+        const ANY: i32 = SET | Event::Delete as i32;
+        let mut track = |key: &str, events| store.track(Some(key), events).expect("known flags");
+        Self {
+            uidgid: track("uidgid.", ANY | PREFIX),
+            cancel_wait_for_all: track(CANCEL_WAIT_FOR_ALL, SET),
+            config_version: track(sync::CONFIG_VERSION, ANY),
+            logging: track("logging.", ANY | PREFIX),
+            shutdown_timeout: track("cfg.shutdown_timeout", ANY),
+            totem_and_quorum: [track("totem.", ANY | PREFIX), track("quorum.", ANY | PREFIX)],
+            triggers: TRIGGER_KEYS.map(|key| track(key, ANY)),
+        }
+    }
+}
+
+impl Direction {
+    fn counter_key(self, service: &str, message_type: i32) -> String {
+        let direction = if self == Self::Rx { "rx" } else { "tx" };
+        format!("runtime.services.{service}.{message_type}.{direction}")
+    }
+}
+
+/// The user or group that a key below `uidgid.` is about, and its ID.
+fn account_of_key(key: &str) -> Option<(Who, u32)> {
     let name = key.strip_prefix("uidgid.")?;
     let name = name.strip_prefix("config.").unwrap_or(name);
-    let (kind, number) = name.split_once('.')?;
-    let number = number.parse().ok()?;
+    let (kind, id) = name.split_once('.')?;
+    let id = id.parse().ok()?;
     match kind {
-        "uid" => Some((Who::User(number), number)),
-        "gid" => Some((Who::Group(number), number)),
+        "uid" => Some((Who::User(id), id)),
+        "gid" => Some((Who::Group(id), id)),
         _ => None,
     }
 }

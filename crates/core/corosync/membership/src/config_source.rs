@@ -1,60 +1,64 @@
-//! A configuration as the shell has read it, in bytes: what the driver hands in
-//! at the start and at each reload, and what a recording keeps.
+//! A configuration as the driver has read it. The driver passes it to the core at startup and, in
+//! encoded form, at each reload.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use corosync_conf::host::ServiceManager;
+use corosync_conf::reload::keep_transport;
 use corosync_conf::totem::Totem;
-use corosync_conf::{Config, Files, Host, Interface, Refused};
-use corosync_conf::{Document, Text, configure, read, startable};
+use corosync_conf::{Config, ConfigError, Files, Host, Interface};
+use corosync_conf::{Document, SourceFile, configure, read, startable};
 use sansio::wire::{Malformed, Reader, Writer};
 
-/// The texts, and what the machine says of the names in them.
+/// The files of a configuration, and everything that the driver has looked up for them.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Reading=ConfigSource"]
 pub struct Reading {
-    /// The files.
     pub files: Files,
-    /// The machine.
     pub host: Host,
-    /// Whether the key that the files name has other bytes than the one in use.
+    /// Whether the crypto key that the files name differs from the one in use.
     pub keys_differ: bool,
     /// A short digest of that key, which the members compare at a reload. 0 without a key.
     pub key_fingerprint: u64,
 }
 
-/// No text, name or list is longer; a longer one is a damaged record.
-const MAX_FIELD: usize = 4 << 20;
+/// The longest file or name that is decoded. A longer one means that the record is damaged.
+const MAX_FIELD_LEN: usize = 4 << 20;
 const FORMAT: u8 = 2;
 
 impl Reading {
-    /// What the texts mean on this machine.
+    /// Parses and validates the files.
     ///
     /// # Errors
-    /// They are wrong, or ask for what this daemon cannot do.
-    pub fn config(&self) -> Result<Config, Refused> {
+    /// The configuration is invalid, or the daemon cannot start with it.
+    pub fn config(&self) -> Result<Config, ConfigError> {
         let document: Document = read(&self.files, &self.host)?;
-        self.checked(document)
+        self.validate(document)
     }
 
-    /// The same for a daemon that runs on `running` already; what is logged with it.
+    /// Parses and validates the files for the transport that is running. Also returns a log line if
+    /// they name another one.
     ///
     /// # Errors
-    /// As [`Reading::config`].
-    pub fn config_beside(&self, running: &Totem) -> Result<(Config, Option<String>), Refused> {
+    /// As for [`ConfigSource::config`].
+    pub fn config_for_reload(
+        &self,
+        running: &Totem,
+    ) -> Result<(Config, Option<String>), ConfigError> {
         let mut document: Document = read(&self.files, &self.host)?;
-        let ignored = document.keep_transport(running);
-        Ok((self.checked(document)?, ignored))
+        let notice = keep_transport(running, &mut document);
+        Ok((self.validate(document)?, notice))
     }
 
-    fn checked(&self, document: Document) -> Result<Config, Refused> {
+    fn validate(&self, document: Document) -> Result<Config, ConfigError> {
         let config = configure(document, &self.host)?;
         startable(&config)?;
         Ok(config)
     }
 
-    /// The same with another key in the place of `totem.key`: what is kept for
-    /// others to read holds no secret.
+    /// A copy in which the value of `totem.key` is replaced by a dummy, so that a recording
+    /// contains no secret.
     pub(crate) fn without_key(&self) -> Self {
         let mut this = self.clone();
         let bytes = &mut this.files.main.bytes;
@@ -64,21 +68,20 @@ impl Reading {
             let (name, value) = line.split_at_mut(colon + 1);
             // The parser ignores invisible characters around a name.
             if name[..colon].iter().filter(|byte| byte.is_ascii_graphic()).eq(b"key") {
-                let shown = value.iter_mut().filter(|byte| !byte.is_ascii_whitespace());
-                shown.enumerate().for_each(|(at, byte)| *byte = b"0123456789"[at % 10]);
+                let visible = value.iter_mut().filter(|byte| !byte.is_ascii_whitespace());
+                visible.enumerate().for_each(|(at, byte)| *byte = b"0123456789"[at % 10]);
             }
         }
         this
     }
 
-    /// The bytes that [`Reading::decode`] reads.
     pub fn encode(&self) -> Vec<u8> {
         let mut w = Writer::new();
         w.u8(FORMAT).u8(self.keys_differ.into());
-        put_text(&mut w, &self.files.main);
-        for texts in [&self.files.uidgid, &self.files.service] {
-            put_len(&mut w, texts.len());
-            texts.iter().for_each(|text| put_text(&mut w, text));
+        put_file(&mut w, &self.files.main);
+        for files in [&self.files.uidgid, &self.files.service] {
+            put_len(&mut w, files.len());
+            files.iter().for_each(|file| put_file(&mut w, file));
         }
         put_host(&mut w, &self.host);
         if self.key_fingerprint != 0 {
@@ -87,19 +90,17 @@ impl Reading {
         w.finish()
     }
 
-    /// Reads what [`Reading::encode`] wrote.
-    ///
     /// # Errors
-    /// The bytes are something else.
+    /// The bytes were not written by [`ConfigSource::encode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
         if r.u8("a format")? != FORMAT {
             return Err(r.refuse("a supported configuration format"));
         }
         let keys_differ = r.u8("a flag")? != 0;
-        let main = text(&mut r)?;
-        let uidgid = list(&mut r, text)?;
-        let service = list(&mut r, text)?;
+        let main = file(&mut r)?;
+        let uidgid = list(&mut r, file)?;
+        let service = list(&mut r, file)?;
         let host = host(&mut r)?;
         let key_fingerprint = if r.remaining() > 0 { r.u64("a fingerprint")? } else { 0 };
         r.end()?;
@@ -111,8 +112,8 @@ fn put_len(w: &mut Writer, len: usize) {
     w.u32(u32::try_from(len).unwrap_or(u32::MAX));
 }
 
-fn put_text(w: &mut Writer, text: &Text) {
-    w.text(&text.name).blob(&text.bytes);
+fn put_file(w: &mut Writer, file: &SourceFile) {
+    w.text(&file.name).blob(&file.bytes);
 }
 
 fn put_host(w: &mut Writer, host: &Host) {
@@ -149,11 +150,11 @@ fn list<T>(
 }
 
 fn name(r: &mut Reader<'_>) -> Result<String, Malformed> {
-    Ok(r.text(MAX_FIELD, "a name")?.to_owned())
+    Ok(r.text(MAX_FIELD_LEN, "a name")?.to_owned())
 }
 
-fn text(r: &mut Reader<'_>) -> Result<Text, Malformed> {
-    Ok(Text { name: name(r)?, bytes: r.blob(MAX_FIELD, "a text")?.to_vec() })
+fn file(r: &mut Reader<'_>) -> Result<SourceFile, Malformed> {
+    Ok(SourceFile { name: name(r)?, bytes: r.blob(MAX_FIELD_LEN, "a text")?.to_vec() })
 }
 
 fn address(r: &mut Reader<'_>) -> Result<IpAddr, Malformed> {
@@ -173,7 +174,7 @@ fn host(r: &mut Reader<'_>) -> Result<Host, Malformed> {
     let numbers = |r: &mut Reader<'_>| -> Result<BTreeMap<String, u32>, Malformed> {
         Ok(list(r, |r| Ok((name(r)?, r.u32("a number")?)))?.into_iter().collect())
     };
-    let is_managed = r.u8("a flag")? != 0;
+    let has_manager = r.u8("a flag")? != 0;
     let program = name(r)?;
     let (users, groups) = (numbers(r)?, numbers(r)?);
     Ok(Host {
@@ -182,7 +183,7 @@ fn host(r: &mut Reader<'_>) -> Result<Host, Malformed> {
         addresses: addresses.into_iter().collect(),
         users,
         groups,
-        service_manager: is_managed.then_some(ServiceManager { program }),
+        service_manager: has_manager.then_some(ServiceManager { program }),
     })
 }
 
@@ -196,7 +197,7 @@ mod tests {
             prefix_len: 24,
             name: name.map(str::to_owned),
         };
-        let text = |name: &str| Text { name: name.into(), bytes: b"uidgid {\n}\n".to_vec() };
+        let text = |name: &str| SourceFile { name: name.into(), bytes: b"uidgid {\n}\n".to_vec() };
         let mut files = Files::main("corosync.conf", "totem {\n}\n");
         files.uidgid = vec![text("a"), text("b")];
         files.service = vec![text("c")];
@@ -222,8 +223,8 @@ mod tests {
         let text =
             |key: &str| format!("totem {{\n  keyfile: /k\n\tkey : {key}\r\n  version: 2\n}}\n");
         reading.files.main.bytes = text("s3cret of mine").into_bytes();
-        let shown = String::from_utf8(reading.without_key().files.main.bytes).unwrap();
-        assert_eq!(shown, text("012345 67 8901"));
+        let visible = String::from_utf8(reading.without_key().files.main.bytes).unwrap();
+        assert_eq!(visible, text("012345 67 8901"));
     }
 
     #[test]

@@ -1,397 +1,384 @@
-//! The core: its state, and which part handles each input.
+//! The core: its components, and which of them handles each input.
+//!
+//! `routing` passes the components' outputs on, and `reconfigure` hands a new configuration to all
+//! of them.
 
-pub(crate) mod reconfigure;
+mod reconfigure;
 mod routing;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use corosync_conf::Config;
+use corosync_conf::{Config, ConfigError};
 use corosync_proto::Service;
-use sansio::cluster::{Node, RingId};
-use sansio::edge::{Conn, Daemon, Frame, Input, Level, Output, PersistId};
-use sansio::{Core, Inspect, Mono, NoJob, Now, TimerId, TimerTable};
+use sansio::cluster::Node;
+use sansio::edge::{Child, ChildEvent, Conn, Daemon, Frame, Input, Level, Link, Output, PersistId};
+use sansio::{Core, Inspect, Mono, NoJob, Now, TimerId};
 use services::Services;
+use services::cmap::Event as KeyEvent;
 use services::watchdog::Resources;
 use totem::Totem;
 
+use crate::child::NOZZLE_SCRIPT;
+use crate::clients::Clients;
+use crate::cmap::ConfigMap;
 use crate::config::Setup;
 use crate::fast_failover::FastFailover;
-use crate::kronosnet::Kronosnet;
-use crate::cmap::Map;
-use crate::reload::Reloads;
-use crate::stats::{Counts, Seen};
-use crate::translate::Routes;
-use crate::{foreign, translate};
+use crate::foreign::{DatagramWarnings, Fault};
+use crate::interface::InterfaceMonitor;
+use crate::kronosnet::NOZZLE_LINK;
+use crate::outbox::Outbox;
+use crate::persistence::{PendingWrites, Requester};
+use crate::plugin::PacemakerPlugin;
+use crate::reload::{ReloadFailure, ReloadRequest, Reloader};
+use crate::ring_status::RingStatus;
+use crate::shutdown::Shutdown;
+use crate::stats::{Statistics, StatsView};
+use crate::timer::{Timer, Timers};
+use crate::transport::Transport;
+use crate::udp::UdpTransport;
+use crate::{addressee, log_lines, translate};
 
-sansio::timers! {
-    /// Timers of the daemon's own.
-    pub enum Timer {
-        /// Those who track statistics are to be told.
-        Stats => "stats",
-        /// A node alone looks whether its network is there.
-        Downcheck => "downcheck",
-        /// What the services had to say before leaving has had its time.
-        Leave => "leave",
-        /// A member has not voted on a reload in time.
-        ReloadVote => "reload-vote",
-    }
+/// How often tracked statistics are checked for changes.
+const STATS_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Why the daemon cannot start.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    /// Votequorum refuses its settings.
+    #[error("{0}")]
+    Quorum(Box<dyn std::error::Error + Send + Sync>),
 }
 
-/// How often statistics that somebody tracks are looked at.
-const STATS_PERIOD: Duration = Duration::from_secs(1);
-/// How long a last message may take.
-const LEAVE_DELAY: Duration = Duration::from_millis(500);
-
-/// Exit status of a daemon that was killed from afar.
-pub(crate) const EXIT_KILLED: u8 = 15;
-/// Exit status when the ring id cannot be kept.
-pub(crate) const EXIT_NOT_STORED: u8 = 21;
-
-/// Who waits for a file to be written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Writer {
-    Ring(PersistId),
-    Votes,
-}
-
-/// The daemon.
+/// The corosync daemon.
 #[derive(Clone, Debug)]
 pub struct Membership {
-    pub(crate) me: Node,
-    pub(crate) config: Config,
-    /// Where datagrams go with udp and udpu.
-    pub(crate) routes: Routes,
-    pub(crate) knet: Option<Kronosnet>,
-    pub(crate) totem: Totem,
-    pub(crate) fast_failover: FastFailover,
-    pub(crate) services: Services,
-    pub(crate) map: Map,
-    pub(crate) writing: BTreeMap<PersistId, Writer>,
-    pub(crate) persists: u64,
-    /// Clients of cmap; those of the other services are theirs to know.
-    map_clients: std::collections::BTreeSet<Conn>,
-    /// The tokens received and messages sent at the time of each client's last request.
-    busy_since: BTreeMap<Conn, u64>,
-    pub(crate) counts: Counts,
-    pub(crate) foreign_log: foreign::ForeignLog,
-    pub(crate) resources: Resources,
-    pub(crate) reloads: Reloads,
-    cluster_uid: Option<u32>,
-    pub(crate) leaving: bool,
-    /// What the log has said last of the network.
-    pub(crate) link_is_up: Option<bool>,
-    /// While a reload changes the map.
-    pub(crate) is_applying: bool,
-    /// Pacemaker is being stopped first.
-    pub(crate) stopping: bool,
-    pub(crate) is_ready: bool,
-    /// The ring that was installed last.
-    pub(crate) installed: Option<RingId>,
-    pub(crate) timers: TimerTable<Timer>,
+    config: Config,
+    transport: Transport,
+    interface: InterfaceMonitor,
+    datagram_warnings: DatagramWarnings,
+    totem: Totem,
+    ring_status: RingStatus,
+    fast_failover: FastFailover,
+    services: Services,
+    /// The watchdog service, and the resources that it monitors.
+    resources: Resources,
+    cmap: ConfigMap,
+    clients: Clients,
+    statistics: Statistics,
+    writes: PendingWrites,
+    reloader: Reloader,
+    plugin: PacemakerPlugin,
+    shutdown: Shutdown,
+    timers: Timers,
+    /// The name of the timer that fired last, for [`Inspect`].
     last_timer: Option<&'static str>,
-    pub(crate) out: VecDeque<Output<NoJob>>,
+    out: Outbox,
 }
 
 impl Membership {
-    /// A node that has just started, its network bound.
+    /// Starts the daemon. With udp and udpu, the driver has already bound the sockets.
     ///
     /// # Errors
-    /// The configuration is refused, with the reason for the administrator.
-    pub fn new(now: Now, setup: Setup) -> Result<Self, String> {
-        let config = setup.reading.config().map_err(|refused| refused.to_string())?;
+    /// The configuration is invalid.
+    pub fn new(now: Now, setup: Setup) -> Result<Self, StartError> {
+        let config = setup.reading.config()?;
         let me = config.local.node;
-        let services = Services::new(
-            me,
-            services::Config {
-                votes: translate::votes(&config),
-                tracked_votes: setup.stored_votes,
-                has_run_no_resource_manager: setup.has_run_no_resource_manager,
-                shown_addresses: translate::shown_addresses(&config),
-            },
-        )?;
-        let knet = Kronosnet::new(now, &config, setup.seed);
+        let services = services::Config {
+            votes: translate::votequorum_config(&config),
+            tracked_votes: setup.stored_votes,
+            has_run_no_resource_manager: setup.has_run_no_resource_manager,
+            shown_addresses: translate::address_texts(&config),
+        };
+        let services = Services::new(me, services).map_err(|it| StartError::Quorum(it.into()))?;
+        let transport = Transport::new(now, &config, setup.seed);
+        let is_over_knet = transport.knet().is_some();
         let totem = Totem::new(
             now,
             totem::Config {
-                timing: translate::timing(&config),
-                nodes: translate::nodes(&config),
+                timing: config.totem.timing.clone(),
+                nodes: translate::listed_nodes(&config),
                 netmtu: translate::netmtu(&config, setup.datagram_overhead),
                 ipv6: config.local.address.is_ipv6(),
                 stored_ring_id: setup.stored_ring_id,
-                is_over_knet: knet.is_some(),
+                is_over_knet,
                 seed: setup.seed,
                 ..totem::Config::new(me)
             },
         );
-        let mut map = Map::new(&config);
-        let resources = Resources::new(now, &mut map.store);
+        let mut cmap = ConfigMap::new(&config);
         let mut this = Self {
-            me,
-            routes: Routes::of(&config),
-            knet,
-            map,
+            config,
+            statistics: Statistics::new(transport.udp().is_some_and(UdpTransport::is_protected)),
+            transport,
+            interface: InterfaceMonitor::new(!is_over_knet),
+            datagram_warnings: DatagramWarnings::default(),
             totem,
+            ring_status: RingStatus::default(),
             fast_failover: FastFailover::new(me),
             services,
-            config,
-            writing: BTreeMap::new(),
-            persists: 0,
-            map_clients: std::collections::BTreeSet::new(),
-            busy_since: BTreeMap::new(),
-            counts: Counts::default(),
-            foreign_log: foreign::ForeignLog::default(),
-            resources,
-            reloads: Reloads::new(setup.votes_on_reload),
-            cluster_uid: setup.cluster_uid,
-            leaving: false,
-            link_is_up: None,
-            is_applying: false,
-            stopping: false,
-            is_ready: false,
-            installed: None,
-            timers: TimerTable::new(),
+            resources: Resources::new(now, cmap.store_mut()),
+            cmap,
+            clients: Clients::new(setup.cluster_uid),
+            writes: PendingWrites::default(),
+            reloader: Reloader::new(me, setup.votes_on_reload),
+            plugin: PacemakerPlugin::default(),
+            shutdown: Shutdown::default(),
+            timers: Timers::new(),
             last_timer: None,
-            out: VecDeque::new(),
+            out: Outbox::default(),
         };
-        if this.is_protected() && this.knet.is_none() {
-            this.counts.protect();
-        }
-        this.begin(now);
+        this.start(now);
         Ok(this)
     }
 
-    /// This node.
+    /// The ID of the local node.
     pub fn node(&self) -> Node {
-        self.me
+        self.config.local.node
     }
 
-    /// The ring.
     pub fn ring(&self) -> &Totem {
         &self.totem
     }
 
-    /// The services.
     pub fn services(&self) -> &Services {
         &self.services
     }
 
-    fn begin(&mut self, now: Now) {
-        self.out.push_back(Output::Observe(sansio::observe::Event::RingUp));
+    fn start(&mut self, now: Now) {
+        self.out.push(Output::Observe(sansio::observe::Event::RingUp));
         self.configure_knet(now);
-        self.tell_addresses();
-        self.say_start();
-        self.watch_links(now);
+        self.publish_transport_status();
+        log_lines::startup(&self.config, &mut self.out);
+        self.schedule_interface_check(now);
         self.totem.handle(now, totem::Input::Interface { up: true });
-        self.pump(now);
+        self.route_outputs(now);
     }
 
-    pub(crate) fn log(&mut self, part: &'static str, level: Level, text: impl Into<String>) {
-        self.out.push_back(Output::Log { part, level, text: text.into() });
-    }
-
-    /// Said once when it comes, at the start with the first ring.
-    pub(crate) fn say_up(&mut self) {
-        if self.link_is_up.replace(true) == Some(true) {
-            return;
+    fn on_udp_datagram(&mut self, now: Now, from: IpAddr, datagram: Vec<u8>) {
+        let Some(udp) = self.transport.udp_mut() else { return };
+        if !udp.admits(from) {
+            return self.warn(now, from, Fault::UnlistedAddress, &datagram);
         }
-        let address = self.config.local.address;
-        self.log("TOTEM", Level::Notice, format!("The network interface [{address}] is now up."));
+        let fault = Fault::of_header(&datagram, &self.config);
+        if let Some(fault) = fault {
+            let (config, out) = (&self.config, &mut self.out);
+            self.datagram_warnings.warn(now.mono, from, fault, &datagram, config, out);
+        }
+        if udp.is_misdirected(&datagram) {
+            return self.statistics.count_misdirected();
+        }
+        if let Some(node) = udp.learn_from_join(from, &datagram) {
+            self.services.show_address(node, translate::address_text(0, from));
+            self.publish_transport_status();
+        }
+        if fault.is_some() {
+            // Totem still sees the datagram, but it causes no second warning.
+            self.totem.handle(now, totem::Input::Datagram(datagram.into()));
+        } else {
+            self.on_ring_datagram(now, from, datagram.into());
+        }
     }
 
-    /// The network has come or gone: the node is alone without it, and looks
-    /// for the others with it.
-    fn links(&mut self, now: Now, up: bool, why: &str) {
+    /// Handles a packet from the socket of a link, or a frame from the nozzle device.
+    fn on_knet_packet(&mut self, now: Now, socket: Link, from: IpAddr, packet: Vec<u8>) {
+        let Some(knet) = self.transport.knet_mut() else { return };
+        if socket == NOZZLE_LINK {
+            return knet.send_nozzle_frame(now, &packet);
+        }
+        let packet = Bytes::from(packet);
+        let received = knet.receive(now, socket, from, &packet, &mut self.out);
+        self.totem.limit_message_len(knet.advised_message_len());
+        match received {
+            Ok(None) => {}
+            Ok(Some(datagram)) if addressee::is_for(&datagram, self.node()) => {
+                self.on_ring_datagram(now, from, datagram);
+            }
+            Ok(Some(_)) => self.statistics.count_misdirected(),
+            Err(refusal) => self.warn(now, from, Fault::of_knet_packet(refusal, &packet), &packet),
+        }
+    }
+
+    /// Handles a datagram that the transport has accepted, for totem or for the failure detector.
+    fn on_ring_datagram(&mut self, now: Now, from: IpAddr, datagram: Bytes) {
+        if totem::failure_detector::is_probe(&datagram) {
+            if !self.fast_failover.receive(now.mono, &datagram) {
+                self.warn(now, from, Fault::Malformed, &[]);
+            }
+            return self.flush_failure_detector(now);
+        }
+        let malformed_before = self.totem.malformed_datagrams();
+        self.totem.handle(now, totem::Input::Datagram(datagram));
+        if self.totem.malformed_datagrams() != malformed_before {
+            self.warn(now, from, Fault::Malformed, &[]);
+        }
+    }
+
+    fn warn(&mut self, now: Now, from: IpAddr, fault: Fault, datagram: &[u8]) {
+        self.datagram_warnings.warn(now.mono, from, fault, datagram, &self.config, &mut self.out);
+    }
+
+    /// Without its interface the node forms a ring of its own, and with it the node looks for peers.
+    fn on_interface_change(&mut self, now: Now, up: bool, reason: &str) {
         if up {
-            self.say_up();
+            self.interface.on_up(self.config.local.address, &mut self.out);
         } else {
-            self.link_is_up = Some(false);
-            self.log("TOTEM", Level::Notice, format!("The network interface is down: {why}"));
+            self.interface.on_down(reason, &mut self.out);
         }
         self.totem.handle(now, totem::Input::Interface { up });
-        self.watch_links(now);
+        self.schedule_interface_check(now);
     }
 
-    /// In company the token says whether the network is there; alone it has to
-    /// be looked at. Knet's sockets outlast their interfaces.
-    pub(crate) fn watch_links(&mut self, now: Now) {
-        let is_alone = self.totem.members().is_none_or(|members| members.len() < 2);
-        if is_alone && self.knet.is_none() {
-            let ms = self.config.totem.timing.downcheck_ms;
-            self.timers.arm(Timer::Downcheck, now.mono + Duration::from_millis(ms.into()));
-        } else {
-            self.timers.disarm(Timer::Downcheck);
-        }
+    fn schedule_interface_check(&mut self, now: Now) {
+        let interval_ms = self.config.totem.timing.downcheck_ms;
+        self.interface.schedule_check(now.mono, &self.totem, interval_ms, &mut self.timers);
     }
 
-    fn datagram(&mut self, now: Now, from: IpAddr, bytes: Vec<u8>) {
-        let is_foreign = self.warn_if_foreign(now, from, &bytes);
-        if !self.routes.admits(from) || !self.is_addressee(&bytes) {
-            return;
-        }
-        self.learn(from, &bytes);
-        if is_foreign {
-            self.totem.handle(now, totem::Input::Datagram(bytes.into()));
-        } else {
-            self.ring_datagram(now, from, bytes.into());
-        }
-    }
-
-    pub(crate) fn ring_datagram(&mut self, now: Now, from: IpAddr, bytes: Bytes) {
-        if totem::failure_detector::is_probe(&bytes) {
-            return self.on_probe(now, from, &bytes);
-        }
-        let malformed = self.totem.malformed_datagrams();
-        self.totem.handle(now, totem::Input::Datagram(bytes));
-        if self.totem.malformed_datagrams() != malformed {
-            self.warn_of_malformed(now, from);
-        }
-    }
-
-    fn accepted(&mut self, now: Now, conn: Conn, name: &str, pid: u32) {
+    fn on_client_connected(&mut self, now: Now, conn: Conn, name: &str, pid: u32) {
         let Some(service) = Service::named(name) else {
-            let why = format!("unknown service {name}");
-            return self.out.push_back(Output::Close { conn, why });
+            return self.out.push(Output::Close { conn, why: format!("unknown service {name}") });
         };
-        self.counts.accepted(conn, service, pid);
+        self.statistics.add_connection(conn, service, pid);
         if service == Service::CMAP {
-            self.map_clients.insert(conn);
-            self.map.service.accepted(conn);
-            self.timers.arm_if_idle(Timer::Stats, now.mono + STATS_PERIOD);
-            return;
+            self.cmap.add_client(conn);
+            self.timers.arm_if_idle(Timer::Stats, now.mono + STATS_INTERVAL);
+        } else {
+            self.services.handle(now, services::Input::Accepted { conn, service });
         }
-        self.services.handle(now, services::Input::Accepted { conn, service });
+    }
+
+    fn on_client_request(&mut self, now: Now, conn: Conn, frame: Frame) {
+        self.announce_connection(conn);
+        self.statistics.count_frame(conn, &frame);
+        if !self.cmap.is_client(conn) {
+            if self.clients.note_request(conn, self.totem.stats()) {
+                self.totem.expect_more();
+            }
+            return self.services.handle(now, services::Input::Frame { conn, frame });
+        }
+        let stats = StatsView::new(&self.totem, &self.statistics, self.transport.knet(), now.mono);
+        let outputs = self.cmap.on_request(conn, &frame, &stats);
+        self.route_cmap_outputs(now, outputs);
+        if self.fast_failover.follow_permit(conn, &self.cmap) {
+            self.review_fast_failover(now);
+        }
+    }
+
+    fn on_client_closed(&mut self, now: Now, conn: Conn) {
+        self.announce_connection(conn);
+        self.notify_connection_stats(KeyEvent::Delete, conn);
+        self.statistics.remove_connection(conn);
+        self.clients.remove(conn);
+        if !self.cmap.remove_client(conn) {
+            self.services.handle(now, services::Input::Closed(conn));
+        } else if self.fast_failover.revoke_permit_of(conn, &mut self.cmap) {
+            self.review_fast_failover(now);
+        }
     }
 
     /// Reports a new connection once. corosync-notifyd takes the process name from this
     /// notification, so it waits for the name, or for the client's first action if none comes.
     fn announce_connection(&mut self, conn: Conn) {
-        if self.counts.mark_announced(conn) {
-            self.tell_of_connection(services::cmap::Event::Add, conn);
+        if self.statistics.mark_announced(conn) {
+            self.notify_connection_stats(KeyEvent::Add, conn);
         }
     }
 
-    /// Tells those who track the statistics that a connection's are new or gone.
-    fn tell_of_connection(&mut self, event: services::cmap::Event, conn: Conn) {
-        if self.map.service.tracks_stats() {
-            self.announce_stats(event, self.counts.keys_of(conn));
+    fn notify_connection_stats(&mut self, event: KeyEvent, conn: Conn) {
+        if self.cmap.tracks_stats() {
+            self.notify_stats_trackers(event, self.statistics.connection_keys(conn));
         }
     }
 
-    pub(crate) fn announce_stats(
-        &mut self,
-        event: services::cmap::Event,
-        keys: impl IntoIterator<Item = (String, services::cmap::Value)>,
-    ) {
-        for (key, value) in keys {
-            for output in self.map.service.stats_key_changed(event, &key, &value) {
-                if let services::cmap::service::Output::Send { conn, frame } = output {
-                    self.send(conn, frame);
-                }
-            }
+    /// The process has not run for `ms` milliseconds.
+    fn on_pause(&mut self, now: Now, ms: u64) {
+        self.statistics.record_pause(now, ms);
+        log_lines::scheduling_pause(now, ms, self.pause_limit().unwrap_or_default(), &mut self.out);
+        self.totem.handle(now, totem::Input::Paused { ms });
+        // The services wait for the next ring after this input. After a shorter pause the others
+        // have not excluded this node, so no new ring would form.
+        if ms >= u64::from(self.config.totem.timing.token_ms) {
+            self.services.handle(now, services::Input::Paused);
         }
     }
 
-    pub(crate) fn send(&mut self, conn: Conn, frame: Frame) {
-        self.counts.frame(conn, &frame);
-        self.out.push_back(Output::Frame { conn, frame });
-    }
-
-    fn frame(&mut self, now: Now, conn: Conn, frame: Frame) {
-        self.announce_connection(conn);
-        self.counts.frame(conn, &frame);
-        if !self.map_clients.contains(&conn) {
-            // A client that waits for each message makes no second request until the ring moves.
-            let visit = self.totem.stats().orf_token_rx + self.totem.stats().mcast_tx;
-            if self.busy_since.insert(conn, visit) == Some(visit) {
-                self.totem.expect_more();
-            }
-            return self.services.handle(now, services::Input::Frame { conn, frame });
-        }
-        let seen = Seen::of(&self.totem, &self.counts, self.knet.as_ref(), now.mono);
-        let outputs = self.map.service.request(conn, &frame, &mut self.map.store, &seen);
-        self.map_wants(now, outputs);
-        self.follow_permit(now, conn);
-    }
-
-    fn closed(&mut self, now: Now, conn: Conn) {
-        self.announce_connection(conn);
-        self.tell_of_connection(services::cmap::Event::Delete, conn);
-        self.counts.closed(conn);
-        self.busy_since.remove(&conn);
-        if self.map_clients.remove(&conn) {
-            self.map.service.closed(conn, &mut self.map.store);
-            self.revoke_permit_of(now, conn);
-        } else {
-            self.services.handle(now, services::Input::Closed(conn));
-        }
-    }
-
-    /// The machine, or who stopped this process, did not let it run.
-    fn stood_still(&mut self, now: Now, ms: u64) {
-        self.counts.stood_still(now, ms);
-        let at_ms = now.wall.0 / 1_000_000;
-        let limit = self.pause_limit().unwrap_or_default().as_millis();
-        let text = format!(
-            "Corosync main process was not scheduled (@{at_ms}) for {ms} ms (threshold is {limit} \
-             ms). Consider token timeout increase."
-        );
-        self.log("MAIN", Level::Warning, text);
-    }
-
-    fn persisted(&mut self, now: Now, id: PersistId, errno: Option<i32>) {
-        match (self.writing.remove(&id), errno) {
-            (Some(Writer::Ring(id)), None) => {
+    /// `errno` is `None` if the write has succeeded.
+    fn on_write_completed(&mut self, now: Now, id: PersistId, errno: Option<i32>) {
+        match (self.writes.complete(id), errno) {
+            (Some(Requester::Ring(id)), None) => {
                 self.totem.handle(now, totem::Input::Persisted(id));
             }
-            (Some(Writer::Ring(id)), Some(errno)) => {
+            (Some(Requester::Ring(id)), Some(errno)) => {
                 self.totem.handle(now, totem::Input::PersistFailed { id, errno });
             }
-            (Some(Writer::Votes), errno) => {
-                let written = errno.is_none();
-                self.services.handle(now, services::Input::Persisted { written });
+            (Some(Requester::Votequorum), errno) => {
+                self.services.handle(now, services::Input::Persisted { written: errno.is_none() });
             }
             (None, _) => {}
         }
     }
 
-    /// Leaves in good order: what the services have to say first, then the ring.
-    pub(crate) fn leave(&mut self, now: Now) {
-        if std::mem::replace(&mut self.leaving, true) {
-            return;
-        }
-        self.services.leave(now);
-        let has_last_words = self.config.quorum.as_ref().is_some_and(|q| q.allow_downscale);
-        if has_last_words && self.totem.members().is_some() {
-            self.timers.arm(Timer::Leave, now.mono + LEAVE_DELAY);
-        } else {
-            self.totem.handle(now, totem::Input::Leave);
+    fn on_stop_signal(&mut self, now: Now) {
+        if !self.plugin.stop(&self.config, self.services.cpg(), &mut self.out) {
+            self.out.log("MAIN", Level::Notice, "Node was shut down by a signal");
+            self.leave(now);
         }
     }
 
-    fn own_timeout(&mut self, now: Now) {
-        let timer = self.timers.pop_due(now.mono);
-        self.last_timer = timer.map(TimerId::name);
+    fn on_child_exit(&mut self, now: Now, child: Child, event: &ChildEvent) {
+        if let Some(knet) = self.transport.knet_mut().filter(|_| child == NOZZLE_SCRIPT) {
+            knet.on_nozzle_script_exit(event, &mut self.out);
+        } else if PacemakerPlugin::on_manager_exit(child, event, &mut self.out) {
+            self.leave(now);
+        }
+    }
+
+    fn leave(&mut self, now: Now) {
+        let (services, totem) = (&mut self.services, &mut self.totem);
+        self.shutdown.leave(now, &self.config, services, totem, &mut self.timers);
+    }
+
+    fn on_knet_timeout(&mut self, now: Now) {
+        if let Some(knet) = self.transport.knet_mut()
+            && knet.handle_link_timeout(now.mono)
+        {
+            self.totem.limit_message_len(knet.advised_message_len());
+        }
+        self.advance_key_change(now);
+    }
+
+    fn on_failure_detector_timeout(&mut self, now: Now) {
+        // A quorum device can register without being configured.
+        self.review_fast_failover(now);
+        self.fast_failover.handle_timeout(now.mono);
+        self.flush_failure_detector(now);
+    }
+
+    fn on_timer(&mut self, now: Now, timer: Timer) {
         match timer {
-            Some(Timer::Stats) => {
-                let seen = Seen::of(&self.totem, &self.counts, self.knet.as_ref(), now.mono);
-                let outputs = self.map.service.poll_stats(&seen);
-                self.map_wants(now, outputs);
-                if !self.map_clients.is_empty() {
-                    self.timers.arm(Timer::Stats, now.mono + STATS_PERIOD);
+            Timer::Stats => {
+                let knet = self.transport.knet();
+                let stats = StatsView::new(&self.totem, &self.statistics, knet, now.mono);
+                let outputs = self.cmap.poll_stats(&stats);
+                self.route_cmap_outputs(now, outputs);
+                if self.cmap.has_clients() {
+                    self.timers.arm(Timer::Stats, now.mono + STATS_INTERVAL);
                 }
             }
-            Some(Timer::Downcheck) => {
-                self.out.push_back(Output::LookAtLinks);
-                self.watch_links(now);
+            Timer::Downcheck => {
+                self.out.push(Output::LookAtLinks);
+                self.schedule_interface_check(now);
             }
-            Some(Timer::Leave) => self.totem.handle(now, totem::Input::Leave),
-            Some(Timer::ReloadVote) => self.on_vote_timeout(now),
-            None => {}
+            Timer::Leave => {
+                debug_assert!(self.shutdown.is_leaving());
+                self.totem.handle(now, totem::Input::Leave);
+            }
+            Timer::ReloadVote => self.multicast_agreed(now, self.reloader.on_vote_timeout()),
         }
     }
 }
@@ -402,101 +389,93 @@ impl Core for Membership {
 
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
         match input {
-            Input::Datagram { link, from, bytes } if self.knet.is_some() => {
-                self.knet_datagram(now, link, from.ip(), bytes);
+            Input::Datagram { link, from, bytes } => match self.transport {
+                Transport::Udp(_) => self.on_udp_datagram(now, from.ip(), bytes),
+                Transport::Knet(_) => self.on_knet_packet(now, link, from.ip(), bytes),
+            },
+            Input::Links { up, why } => self.on_interface_change(now, up, &why),
+            Input::Refused(to) => {
+                let (links, transport) = (&self.config.links, &self.transport);
+                self.fast_failover.on_port_unreachable(now.mono, to, links, transport);
             }
-            Input::Datagram { from, bytes, .. } => self.datagram(now, from.ip(), bytes),
             Input::Accepted { conn, service, peer } => {
-                self.accepted(now, conn, &service, peer.pid);
-                if self.cluster_uid.is_some_and(|uid| ![0, uid].contains(&peer.uid)) {
+                self.on_client_connected(now, conn, &service, peer.pid);
+                if self.clients.is_restricted(peer.uid) {
                     self.services.restrict(conn);
                 }
             }
             Input::Named { conn, process } => {
-                self.counts.named(conn, process);
+                self.statistics.set_process_name(conn, process);
                 self.announce_connection(conn);
             }
-            Input::Machine(machine) => {
-                self.resources.read(now, machine, &mut self.map.store);
+            Input::Frame { conn, frame } => self.on_client_request(now, conn, frame),
+            Input::Closed { conn, .. } => self.on_client_closed(now, conn),
+            // These only count. The driver bounds every queue, and disconnects a client that does
+            // not read.
+            Input::Blocked(conn) => self.statistics.set_blocked(conn, true),
+            Input::Writable(conn) => self.statistics.set_blocked(conn, false),
+            Input::Counters(counters) => self.statistics.set_driver_counters(counters),
+            Input::Machine(machine) => self.resources.read(now, machine, self.cmap.store_mut()),
+            Input::Persisted(id) => self.on_write_completed(now, id, None),
+            Input::PersistFailed { id, errno } => self.on_write_completed(now, id, Some(errno)),
+            Input::Paused { ms } => self.on_pause(now, ms),
+            Input::Reload => self.request_reload(ReloadRequest::local(None)),
+            Input::ConfigRead(files) => {
+                self.on_files_read(now, files.map_err(ReloadFailure::Unreadable));
             }
-            Input::Frame { conn, frame } => self.frame(now, conn, frame),
-            Input::Closed { conn, .. } => self.closed(now, conn),
-            Input::Persisted(id) => self.persisted(now, id, None),
-            Input::PersistFailed { id, errno } => self.persisted(now, id, Some(errno)),
-            Input::Paused { ms } => {
-                self.stood_still(now, ms);
-                self.totem.handle(now, totem::Input::Paused { ms });
-                // Before that the others have not given this node up, and no ring
-                // would form to end what is said now.
-                if ms >= u64::from(self.config.totem.timing.token_ms) {
-                    self.services.handle(now, services::Input::Paused);
-                }
-            }
-            Input::Counters(counters) => self.counts.of_driver(counters),
-            Input::ConfigRead(read) => self.config_read(now, read),
+            Input::Stop => self.on_stop_signal(now),
+            Input::Child { child, event } => self.on_child_exit(now, child, &event),
             Input::Dialed { .. }
             | Input::DialFailed { .. }
             | Input::Listening(_)
             | Input::ListenFailed { .. }
-            | Input::Incoming { .. } => {}
-            Input::Links { up, why } => self.links(now, up, &why),
-            Input::Refused(to) => self.on_refusal(now, to),
-            Input::Reload => self.reload(None),
-            Input::Stop if self.stops_pacemaker_first() => {}
-            Input::Stop => {
-                self.log("MAIN", Level::Notice, "Node was shut down by a signal");
-                self.leave(now);
-            }
-            Input::Child { child, event } if self.nozzle_script_ended(child, &event) => {}
-            Input::Child { child, event } => self.manager_ended(now, child, &event),
-            // The driver bounds every queue; who does not read loses his connection.
-            Input::Blocked(conn) => self.counts.blocked(conn, true),
-            Input::Writable(conn) => self.counts.blocked(conn, false),
-            Input::Connected { .. }
+            | Input::Incoming { .. }
+            | Input::Connected { .. }
             | Input::Unit { .. }
             | Input::Process(_)
             | Input::FilesDone { .. }
             | Input::JobDone { .. }
             | Input::JobFailed { .. } => {}
         }
-        self.pump(now);
+        self.route_outputs(now);
     }
 
+    /// Handles the timers of one component. The driver calls again while others are due.
     fn handle_timeout(&mut self, now: Now) {
         let is_due = |at: Option<Mono>| at.is_some_and(|at| at <= now.mono);
+        self.last_timer = None;
         if is_due(self.totem.poll_timeout()) {
             self.totem.handle_timeout(now);
             self.last_timer = self.totem.last_timer();
         } else if is_due(self.services.poll_timeout()) {
             self.last_timer = self.services.handle_due(now);
         } else if is_due(self.resources.poll_timeout()) {
-            self.resources.handle_timeout(now, &mut self.map.store);
-            self.last_timer = None;
-        } else if is_due(self.knet.as_ref().and_then(Kronosnet::poll_timeout)) {
-            self.knet_timeout(now);
-            self.last_timer = None;
+            self.resources.handle_timeout(now, self.cmap.store_mut());
+        } else if is_due(self.transport.poll_timeout()) {
+            self.on_knet_timeout(now);
         } else if is_due(self.fast_failover.poll_timeout()) {
-            self.on_probe_timeout(now);
-            self.last_timer = None;
-        } else {
-            self.own_timeout(now);
+            self.on_failure_detector_timeout(now);
+        } else if let Some(timer) = self.timers.pop_due(now.mono) {
+            self.last_timer = Some(timer.name());
+            self.on_timer(now, timer);
         }
-        self.pump(now);
+        self.route_outputs(now);
     }
 
     fn poll_output(&mut self) -> Option<Output<NoJob>> {
-        self.out.pop_front()
+        self.out.pop()
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        let inner = [
+        let deadlines = [
             self.totem.poll_timeout(),
             self.services.poll_timeout(),
+            self.resources.poll_timeout(),
+            self.transport.poll_timeout(),
             self.fast_failover.poll_timeout(),
+            self.timers.next(),
         ];
-        let links = self.knet.as_ref().and_then(Kronosnet::poll_timeout);
-        let own = [self.resources.poll_timeout(), self.timers.next(), links];
-        inner.into_iter().chain(own).flatten().min()
+        deadlines.into_iter().flatten().min()
     }
 
     fn pause_limit(&self) -> Option<Duration> {
@@ -508,7 +487,7 @@ impl Daemon for Membership {
     type Jobs = NoJob;
 }
 
-/// Its states are the ring's; its timers are those of all its parts.
+/// The states are those of totem. The timers are those of totem, the services and the daemon.
 impl Inspect for Membership {
     fn states() -> &'static [&'static str] {
         Totem::states()

@@ -1,19 +1,25 @@
 //! `totem.fast_failover`: decides when the failure detector may run, and connects it to the ring.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 
+use corosync_conf::Config;
+use corosync_conf::link::Link;
 use corosync_proto::FENCING_PERMIT_KEY;
-use sansio::cluster::Node;
+use sansio::cluster::{Node, RingId};
 use sansio::edge::{Conn, Level, NetworkOrder, Output};
 use sansio::{Mono, Now, mutant};
 use services::cmap::Value;
-use services::cmap::sync::{Message, Reason};
+use services::cmap::sync::Message;
 use services::votequorum::VoteQuorum;
+use totem::Totem;
 use totem::failure_detector::{FailureDetector, Output as DetectorOutput, WatchedRing};
 
-use crate::{Membership, translate};
+use crate::cmap::ConfigMap;
+use crate::outbox::Outbox;
+use crate::translate;
+use crate::transport::Transport;
 
 /// The item in cmap's version message by which a member announces that it is ready.
 const READY_ITEM: &str = "runtime.fast_failover.ready";
@@ -21,22 +27,28 @@ const STATUS_KEY: &str = "runtime.fast_failover.status";
 
 #[derive(Clone, Debug)]
 pub(crate) struct FastFailover {
+    me: Node,
     detector: FailureDetector,
-    /// The members of the installed ring, and those that have announced their state in it.
+    /// The installed ring.
+    ring: Option<RingId>,
     members: BTreeSet<Node>,
+    /// The members that have announced in this ring whether they are ready.
     announced: BTreeSet<Node>,
     ready: BTreeSet<Node>,
-    /// Whether the members will take this node for ready, once its messages are delivered.
+    /// Whether the members will consider this node ready, once its messages are delivered.
     claims_ready: bool,
-    /// The client that has set the permit.
+    /// The client that has set the fencing permit.
     grantor: Option<Conn>,
+    /// Whether the driver reports ICMP "port unreachable" messages.
     watches_refusals: bool,
 }
 
 impl FastFailover {
     pub(crate) fn new(me: Node) -> Self {
         Self {
+            me,
             detector: FailureDetector::new(me),
+            ring: None,
             members: BTreeSet::new(),
             announced: BTreeSet::new(),
             ready: BTreeSet::new(),
@@ -50,100 +62,117 @@ impl FastFailover {
         self.detector.poll_timeout()
     }
 
-    pub(crate) fn on_new_ring(&mut self, now: Mono, members: &BTreeSet<Node>) {
+    /// Stops the detector until all members have announced that they are ready in the new ring.
+    pub(crate) fn on_new_ring(&mut self, now: Mono, ring: RingId, members: &BTreeSet<Node>) {
+        self.ring = Some(ring);
         self.members.clone_from(members);
         self.announced.clear();
         self.ready.clear();
         self.detector.watch(now, None);
     }
-}
 
-impl Membership {
+    /// Whether this node's readiness differs from what it has announced.
+    pub(crate) fn must_announce(&self, config: &Config, votes: Option<&VoteQuorum>) -> bool {
+        self.local_obstacle(config, votes).is_none() != self.claims_ready
+    }
+
     /// Adds this node's readiness to a version message. Other implementations ignore the item.
-    pub(crate) fn announce_readiness(&mut self, message: &mut Message) {
-        self.fast_failover.claims_ready = self.local_obstacle().is_none();
-        if self.fast_failover.claims_ready {
+    pub(crate) fn announce(
+        &mut self,
+        message: &mut Message,
+        config: &Config,
+        votes: Option<&VoteQuorum>,
+    ) {
+        self.claims_ready = self.local_obstacle(config, votes).is_none();
+        if self.claims_ready {
             message.items.push((READY_ITEM.to_owned(), Some(Value::U8(1))));
         }
     }
 
-    pub(crate) fn on_readiness(&mut self, now: Now, from: Node, message: &Message) {
-        let state = &mut self.fast_failover;
+    pub(crate) fn on_announcement(&mut self, from: Node, message: &Message) {
         let is_ready = message.items.iter().any(|(key, _)| key == READY_ITEM);
-        state.announced.insert(from);
-        state.ready.remove(&from);
-        state.ready.extend(is_ready.then_some(from));
+        self.announced.insert(from);
+        self.ready.remove(&from);
+        self.ready.extend(is_ready.then_some(from));
         if from == self.me {
             // A synchronization overtakes queued messages, so this one may be outdated.
-            state.claims_ready = is_ready;
+            self.claims_ready = is_ready;
         }
-        self.review_fast_failover(now);
+        debug_assert!(self.ready.is_subset(&self.announced));
     }
 
-    /// Notices whether a cmap client's request has granted or withdrawn the permit.
-    pub(crate) fn follow_permit(&mut self, now: Now, conn: Conn) {
-        let is_set = self.map.store.value(FENCING_PERMIT_KEY) == Some(&Value::U8(1));
-        if is_set != self.fast_failover.grantor.is_some() {
-            self.fast_failover.grantor = is_set.then_some(conn);
-            self.review_fast_failover(now);
+    /// To be called after each request of a cmap client. Returns whether the request has granted or
+    /// withdrawn the permit.
+    pub(crate) fn follow_permit(&mut self, conn: Conn, cmap: &ConfigMap) -> bool {
+        let is_set = cmap.store().value(FENCING_PERMIT_KEY) == Some(&Value::U8(1));
+        let has_changed = is_set != self.grantor.is_some();
+        if has_changed {
+            self.grantor = is_set.then_some(conn);
         }
+        has_changed
     }
 
-    /// [FAST-3] The permit ends with the connection of its client, whose successor may be another program.
-    pub(crate) fn revoke_permit_of(&mut self, now: Now, conn: Conn) {
-        if self.fast_failover.grantor == Some(conn) && !mutant::active("FAST-3/weaken") {
-            self.map.set(FENCING_PERMIT_KEY, Value::U8(0));
-            self.follow_permit(now, conn);
+    /// [FAST-3] The permit ends with the connection of its client, because the next fencer may be
+    /// another program. Returns whether this connection had granted it.
+    pub(crate) fn revoke_permit_of(&mut self, conn: Conn, cmap: &mut ConfigMap) -> bool {
+        if self.grantor != Some(conn) || mutant::active("FAST-3/weaken") {
+            return false;
         }
+        cmap.set(FENCING_PERMIT_KEY, Value::U8(0));
+        self.follow_permit(conn, cmap)
     }
 
-    /// Starts or stops the detector, and informs the members and the administrator of a change.
-    pub(crate) fn review_fast_failover(&mut self, now: Now) {
-        let (local, is_enabled) = (self.local_obstacle(), self.config.totem.timing.fast_failover);
-        if self.is_ready && local.is_none() != self.fast_failover.claims_ready {
-            self.tell_version(now, Reason::NewVersion);
+    /// Starts or stops the detector, and reports a change of the status in the log and in cmap.
+    pub(crate) fn review(
+        &mut self,
+        now: Mono,
+        config: &Config,
+        votes: Option<&VoteQuorum>,
+        cmap: &mut ConfigMap,
+        out: &mut Outbox,
+    ) {
+        let (obstacle, is_enabled) =
+            (self.local_obstacle(config, votes), config.totem.fast_failover);
+        if std::mem::replace(&mut self.watches_refusals, is_enabled) != is_enabled {
+            out.push(Output::Network(NetworkOrder::WatchRefusals(is_enabled)));
         }
-        let state = &mut self.fast_failover;
-        if std::mem::replace(&mut state.watches_refusals, is_enabled) != is_enabled {
-            self.out.push_back(Output::Network(NetworkOrder::WatchRefusals(is_enabled)));
-        }
-        let unready = state.members.difference(&state.ready).next().copied();
-        let ring = self.installed.filter(|_| local.is_none() && unready.is_none());
+        let unready = self.members.difference(&self.ready).next().copied();
+        let ring = self.ring.filter(|_| obstacle.is_none() && unready.is_none());
         let ring = ring.map(|id| WatchedRing {
             id,
-            members: state.members.clone(),
-            token: Duration::from_millis(self.config.totem.timing.token_ms.into()),
-            links: self.config.links.len(),
+            members: self.members.clone(),
+            token: Duration::from_millis(config.totem.timing.token_ms.into()),
+            links: config.links.len(),
         });
-        state.detector.watch(now.mono, ring);
-        let shown = self.map.store.text(STATUS_KEY);
-        if (!is_enabled && shown.is_none()) || !state.announced.is_superset(&state.members) {
+        self.detector.watch(now, ring);
+        let published = cmap.store().text(STATUS_KEY);
+        // No status is reported if the option was never on, or while announcements are missing.
+        if (!is_enabled && published.is_none()) || !self.announced.is_superset(&self.members) {
             return;
         }
-        let status = match (local, unready) {
+        let status = match (obstacle, unready) {
             (Some(obstacle), _) => format!("inactive: {obstacle}"),
             (None, Some(node)) => format!("inactive: node {} is not ready for it", node.0),
             (None, None) => "active".to_owned(),
         };
-        if shown != Some(&status) {
-            self.log("TOTEM", Level::Notice, format!("Fast failover is {status}"));
-            self.map.set(STATUS_KEY, Value::text(status));
+        if published != Some(&status) {
+            out.log("TOTEM", Level::Notice, format!("Fast failover is {status}"));
+            cmap.set(STATUS_KEY, Value::text(status));
         }
     }
 
     /// [FAST-3] Why this node must wait for the consensus timeout.
-    fn local_obstacle(&self) -> Option<&'static str> {
-        if !self.config.totem.timing.fast_failover {
+    fn local_obstacle(&self, config: &Config, votes: Option<&VoteQuorum>) -> Option<&'static str> {
+        if !config.totem.fast_failover {
             return Some("totem.fast_failover is off");
         }
-        let has_device = self.config.quorum.as_ref().is_some_and(|quorum| quorum.device.is_some())
-            || self.services.votes().is_some_and(VoteQuorum::has_device);
-        let (state, listed) = (&self.fast_failover, translate::nodes(&self.config));
+        let has_device = config.quorum.as_ref().is_some_and(|quorum| quorum.device.is_some())
+            || votes.is_some_and(VoteQuorum::has_device);
         if has_device {
             Some("the cluster has a quorum device")
-        } else if listed.is_some_and(|listed| !listed.is_superset(&state.members)) {
+        } else if translate::listed_nodes(config).is_some_and(|it| !it.is_superset(&self.members)) {
             Some("a member is not in the nodelist")
-        } else if state.grantor.is_none() && !mutant::active("FAST-3/remove") {
+        } else if self.grantor.is_none() && !mutant::active("FAST-3/remove") {
             Some(
                 "pacemaker-fenced has not confirmed that recovery waits for power or storage fencing",
             )
@@ -152,47 +181,51 @@ impl Membership {
         }
     }
 
-    pub(crate) fn on_probe(&mut self, now: Now, from: IpAddr, datagram: &[u8]) {
-        if self.fast_failover.detector.receive(now.mono, datagram).is_err() {
-            self.warn_of_malformed(now, from);
-        }
-        self.drain_detector(now);
+    /// Handles a probe or an answer. Returns false if it is malformed.
+    pub(crate) fn receive(&mut self, now: Mono, datagram: &[u8]) -> bool {
+        self.detector.receive(now, datagram).is_ok()
     }
 
-    pub(crate) fn on_refusal(&mut self, now: Now, to: SocketAddr) {
-        for link in self.config.links.iter().filter(|link| link.port == to.port()) {
+    /// Handles an ICMP "port unreachable" message about a datagram that was sent to `to`.
+    pub(crate) fn on_port_unreachable(
+        &mut self,
+        now: Mono,
+        to: SocketAddr,
+        links: &[Link],
+        transport: &Transport,
+    ) {
+        for link in links.iter().filter(|link| link.port == to.port()) {
             let listed = link.members.iter().map(|member| (member.node, member.address));
-            for (node, _) in listed.chain(self.routes.learnt()).filter(|(_, ip)| *ip == to.ip()) {
-                self.fast_failover.detector.on_refusal(now.mono, node, link.number);
+            let peers = listed.chain(transport.unlisted_peers());
+            for (node, _) in peers.filter(|(_, address)| *address == to.ip()) {
+                self.detector.on_refusal(now, node, link.number);
             }
         }
     }
 
-    pub(crate) fn on_probe_timeout(&mut self, now: Now) {
-        // A quorum device can register without being configured.
-        self.review_fast_failover(now);
-        self.fast_failover.detector.handle_timeout(now.mono);
-        self.drain_detector(now);
+    pub(crate) fn handle_timeout(&mut self, now: Mono) {
+        self.detector.handle_timeout(now);
     }
 
-    fn drain_detector(&mut self, now: Now) {
-        while let Some(output) = self.fast_failover.detector.poll_output() {
-            match (output, &mut self.knet) {
-                (DetectorOutput::Send(to, bytes), Some(knet)) => {
-                    knet.send_on_all_links(now, to, &bytes);
-                }
-                (DetectorOutput::Send(to, bytes), None) => {
-                    let route = self.routes.to(totem::To::Node(to)).pop();
-                    self.out.extend(route.map(|(link, to)| Output::Send { link, to, bytes }));
-                }
-                (DetectorOutput::Failed(ring, nodes), _) => {
-                    if self.totem.exclude(now, ring, &nodes) {
+    /// Sends the detector's probes, and has totem exclude the members that it has declared failed.
+    pub(crate) fn flush(
+        &mut self,
+        now: Now,
+        transport: &mut Transport,
+        totem: &mut Totem,
+        out: &mut Outbox,
+    ) {
+        while let Some(output) = self.detector.poll_output() {
+            match output {
+                DetectorOutput::Send(to, datagram) => transport.send_probe(now, to, datagram, out),
+                DetectorOutput::Failed(ring, nodes) => {
+                    if totem.exclude(now, ring, &nodes) {
                         let ids: String = nodes.iter().map(|node| format!(" {}", node.0)).collect();
                         let text = format!(
                             "A processor failed, forming new configuration: no member gets an \
                              answer from node{ids} (fast_failover)."
                         );
-                        self.log("TOTEM", Level::Notice, text);
+                        out.log("TOTEM", Level::Notice, text);
                     }
                 }
             }

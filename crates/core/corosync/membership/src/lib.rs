@@ -1,43 +1,62 @@
-//! The membership daemon, corosync, as one core.
+//! The core of the `corosync` daemon.
 //!
-//! [`Membership`] owns the ring, the services above it and the configuration
-//! map, forwards what comes in to the one that it is for, and carries what they
-//! say to each other. It has hardly a will of its own.
+//! [`Membership`] owns the totem ring, the transport below it, and the services and cmap above it.
+//! It routes each input to the component that handles it, and each component's outputs to the others.
+//! Every component owns its state, and none of them knows `Membership`.
 //!
 //! ```text
-//!   datagrams ─▶ totem ─ messages, memberships ─▶ services ─▶ clients
-//!       ▲          │  ▲                            │   │
-//!       └──────────┘  └──── messages ──────────────┤   └ values, steps ─▶ map ─▶ clients
-//!                     ▲                                                    │
-//!                     └──────────── versions ──────────────────────────────┘
+//!   datagrams ◀─▶ transport ◀─▶ totem ─ messages, memberships ─▶ services ─▶ clients
+//!                                ▲  ▲                             │    │
+//!                                │  └───────── messages ──────────┘    └ keys ─▶ cmap ─▶ clients
+//!                                └─────────────── config versions ────────────────┘
 //! ```
 //!
-//! With knet, datagrams pass through the crate `knet` on their way from and to totem.
+//! | Module | State |
+//! |---|---|
+//! | `transport`, `udp`, `kronosnet` | peers' addresses, knet's links, key changes, the nozzle device |
+//! | `interface`, `foreign` | whether the interface is up; the rate limit of warnings about datagrams |
+//! | `ring_status`, `persistence` | the installed ring; pending writes of the ring ID and the votes |
+//! | `cmap`, `clients`, `stats` | the configuration map, local connections, statistics |
+//! | `reload` | pending reloads, and the members' vote on one |
+//! | `fast_failover` | the failure detector, and whether it may run |
+//! | `plugin`, `shutdown` | starting and stopping Pacemaker for a 1.x file; leaving the ring |
 //!
-//! Order: after each input the services are drained first, then the map, then
-//! the ring, and so again until nobody has anything to say. So the message that
-//! completes a synchronization has had all its effects, the ring's own release
-//! among them, before the ring hands out the next one [TOTEM-9].
+//! After each input, the outputs of the services are routed first, then those of cmap, and then one
+//! output of the ring. This repeats until no component has an output. So the message that completes
+//! a synchronization has had all its effects, including the release of the ring, before the ring
+//! delivers the next one [TOTEM-9].
 
 mod addressee;
+mod child;
+mod clients;
+mod cmap;
 mod config;
+mod config_source;
 mod daemon;
 mod fast_failover;
 mod foreign;
+mod interface;
 mod kronosnet;
-mod cmap;
+mod log_lines;
+mod log_settings;
+mod outbox;
+mod persistence;
 mod plugin;
-mod config_source;
 mod record;
 mod reload;
-mod log_lines;
+mod ring_status;
+mod shutdown;
 mod stats;
+mod timer;
 mod translate;
+mod transport;
+mod udp;
 
 pub use config::{Setup, VOTES_FILE, ring_id_file};
-pub use daemon::{Membership, Timer};
 pub use config_source::Reading;
-pub use daemon::reconfigure::LogSettings;
+pub use daemon::{Membership, StartError};
+pub use log_settings::LogSettings;
+pub use timer::Timer;
 
-/// The mistakes that can be planted here.
+/// The mutants that a test in `addressee` must detect.
 pub const MUTANTS: &[&str] = &["CRYPT-11/remove", "CRYPT-11/weaken"];

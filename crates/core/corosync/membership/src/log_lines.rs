@@ -1,16 +1,20 @@
-//! What the log says of the daemon's life, in the sentences that administrators
-//! and their scripts look for.
+//! Log lines about the daemon as a whole. Administrators and scripts search for upstream's wording,
+//! so the lines that upstream has too are the same.
+
+use std::time::Duration;
 
 use corosync_conf::Config;
 use corosync_conf::link::Member;
 use corosync_conf::totem::Transport;
-use sansio::edge::{Level, Output};
+use sansio::Now;
+use sansio::edge::Level;
+use services::Services;
+use totem::Totem;
 
-use crate::Membership;
+use crate::outbox::Outbox;
 
-/// The services, in the order in which the reference loads them, with the
-/// number and the name that the log shows.
-const LOADED: [(u16, &str); 8] = [
+/// The number and name of each service, in the order in which upstream loads them.
+const SERVICE_ENGINES: [(u16, &str); 8] = [
     (0, "corosync configuration map access"),
     (1, "corosync configuration service"),
     (2, "corosync cluster closed process group service v1.01"),
@@ -22,66 +26,83 @@ const LOADED: [(u16, &str); 8] = [
 ];
 const VOTEQUORUM: u16 = 5;
 
-impl Membership {
-    /// The transport, the network and the services, at the start.
-    pub(crate) fn say_start(&mut self) {
-        let transport = match self.config.totem.transport {
-            Transport::Udp => "UDP/IP Multicast",
-            Transport::Udpu => "UDP/IP Unicast",
-            Transport::Knet => "Kronosnet",
-        };
-        self.log("TOTEM", Level::Notice, format!("Initializing transport ({transport})."));
-        let counts_votes = self.config.quorum.is_some();
-        for (number, name) in loaded(counts_votes) {
-            if number == VOTEQUORUM {
-                let text = "Using quorum provider corosync_votequorum";
-                self.log("QUORUM", Level::Notice, text);
-            }
-            let text = format!("Service engine loaded: {name} [{number}]");
-            self.log("SERV", Level::Notice, text);
+/// Logs the transport, the services and the members of a udpu ring.
+pub(crate) fn startup(config: &Config, out: &mut Outbox) {
+    let transport = match config.totem.transport {
+        Transport::Udp => "UDP/IP Multicast",
+        Transport::Udpu => "UDP/IP Unicast",
+        Transport::Knet => "Kronosnet",
+    };
+    out.log("TOTEM", Level::Notice, format!("Initializing transport ({transport})."));
+    for (number, name) in service_engines(config) {
+        if number == VOTEQUORUM {
+            out.log("QUORUM", Level::Notice, "Using quorum provider corosync_votequorum");
         }
-        let members = self.config.links.first().map(|link| link.members.clone());
-        self.say_members("adding new", &members.unwrap_or_default());
+        out.log("SERV", Level::Notice, format!("Service engine loaded: {name} [{number}]"));
     }
+    let members = config.links.first().map_or(&[][..], |link| &link.members);
+    udpu_members(config, &[], members, out);
+}
 
-    /// Who comes or goes with the list of a udpu ring.
-    pub(crate) fn say_members(&mut self, what: &str, members: &[Member]) {
-        if self.config.totem.transport != Transport::Udpu {
-            return;
-        }
-        for member in members {
-            let text = format!("{what} UDPU member {{{}}}", member.address);
-            self.log("TOTEM", Level::Notice, text);
-        }
+/// Logs changes of the member list, if the transport is udpu.
+pub(crate) fn udpu_members(
+    config: &Config,
+    removed: &[Member],
+    added: &[Member],
+    out: &mut Outbox,
+) {
+    if config.totem.transport != Transport::Udpu {
+        return;
     }
-
-    /// The daemon ends with this status.
-    pub(crate) fn exit(&mut self, code: u8) {
-        if code == 0 {
-            self.resources.end();
-            while let Some(output) = self.resources.poll_output() {
-                self.resources_want(output);
-            }
-            self.log("SERV", Level::Notice, "Unloading all Corosync service engines.");
-            for (_, name) in loaded(self.config.quorum.is_some()) {
-                let text = format!("Service engine unloaded: {name}");
-                self.log("SERV", Level::Notice, text);
-            }
-            self.log("MAIN", Level::Notice, "Corosync Cluster Engine exiting normally");
-        } else {
-            let text = format!("Corosync Cluster Engine exiting with status {code}");
-            self.log("MAIN", Level::Error, text);
-        }
-        self.out.push_back(Output::Exit { code });
+    for Member { address, .. } in removed {
+        out.log("TOTEM", Level::Notice, format!("removing UDPU member {{{address}}}"));
+    }
+    for Member { address, .. } in added {
+        out.log("TOTEM", Level::Notice, format!("adding new UDPU member {{{address}}}"));
     }
 }
 
-fn loaded(counts_votes: bool) -> impl Iterator<Item = (u16, &'static str)> {
-    LOADED.into_iter().filter(move |(number, _)| counts_votes || *number != VOTEQUORUM)
+/// Logs that the process did not run for `ms` milliseconds.
+pub(crate) fn scheduling_pause(now: Now, ms: u64, threshold: Duration, out: &mut Outbox) {
+    let (at_ms, threshold_ms) = (now.wall.0 / 1_000_000, threshold.as_millis());
+    let text = format!(
+        "Corosync main process was not scheduled (@{at_ms}) for {ms} ms (threshold is \
+         {threshold_ms} ms). Consider token timeout increase."
+    );
+    out.log("MAIN", Level::Warning, text);
 }
 
-/// Members of the first link, for the log.
-pub(crate) fn of_first_link(config: &Config, members: &[(u8, Member)]) -> Vec<Member> {
-    let first = config.links.first().map(|link| link.number);
-    members.iter().filter(|(link, _)| Some(*link) == first).map(|(_, member)| *member).collect()
+/// Logs the ring, the votes and the process groups, for `runtime.blackbox.dump_state`.
+pub(crate) fn state_dump(totem: &Totem, services: &Services, out: &mut Outbox) {
+    let ring = totem.ring_id();
+    let members: String =
+        totem.members().into_iter().flatten().map(|node| format!(" {}", node.0)).collect();
+    let quorate = if services.is_quorate() { "quorate" } else { "not quorate" };
+    out.log("MAIN", Level::Notice, format!("ring {ring}: members{members}, {quorate}"));
+    for (node, votes) in
+        services.votes().into_iter().flat_map(|votequorum| votequorum.nodes().iter())
+    {
+        out.log("VOTEQ", Level::Notice, format!("node {}: {votes:?}", node.0));
+    }
+    for process in services.cpg().processes() {
+        let text = format!("{}: pid {} on node {}", process.group, process.pid, process.node.0);
+        out.log("CPG", Level::Notice, text);
+    }
+}
+
+pub(crate) fn exit(code: u8, config: &Config, out: &mut Outbox) {
+    if code != 0 {
+        let text = format!("Corosync Cluster Engine exiting with status {code}");
+        return out.log("MAIN", Level::Error, text);
+    }
+    out.log("SERV", Level::Notice, "Unloading all Corosync service engines.");
+    for (_, name) in service_engines(config) {
+        out.log("SERV", Level::Notice, format!("Service engine unloaded: {name}"));
+    }
+    out.log("MAIN", Level::Notice, "Corosync Cluster Engine exiting normally");
+}
+
+fn service_engines(config: &Config) -> impl Iterator<Item = (u16, &'static str)> {
+    let has_votequorum = config.quorum.is_some();
+    SERVICE_ENGINES.into_iter().filter(move |(number, _)| has_votequorum || *number != VOTEQUORUM)
 }

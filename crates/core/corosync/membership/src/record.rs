@@ -3,10 +3,10 @@
 use sansio::edge::{self, Input};
 use sansio::{Elided, NoJob, Record, RecordError, Recorded, Secrets};
 
-use crate::Membership;
+use crate::daemon::Membership;
 
 impl Recorded for Membership {
-    /// A configuration may have a key in it, and is left out whole.
+    /// A configuration may contain the crypto key, so only its length and hash are recorded.
     fn redact(input: &Input<NoJob>, _: &mut Secrets) -> Record {
         let mut record = edge::record(input, |none| match *none {});
         if let Input::ConfigRead(Ok(bytes)) = input {

@@ -1,246 +1,205 @@
-//! Reading the configuration again: asked for by a node or by SIGHUP, read by
-//! the driver off the loop, judged and applied here.
+//! Reloads of corosync.conf [CONF-12].
+//!
+//! SIGHUP, a member's `corosync-cfgtool -R` or the join of an unlisted node requests a reload. The
+//! driver reads the files outside the event loop. The result is validated here and, if the whole
+//! cluster reloads, put to a vote. A [`Conclusion`] then has the daemon apply it.
 
+mod conclusion;
+mod prepare;
+mod proposal;
 mod vote;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use corosync_conf::Config;
-use corosync_conf::reload::{Change, Plan, RefusedReload, keep_sockets, plan};
-use corosync_proto::Status;
+use sansio::Mono;
 use sansio::cluster::Node;
 use sansio::edge::{Conn, Level, Output};
-use sansio::{Core, Mono, Now};
-use services::cfg::ballot::Round;
-use services::cmap::Value;
+use services::cfg::ballot::{Answer, Round};
+use services::cmap::sync::Message;
 
-use crate::{Membership, Reading, log_lines};
+pub(crate) use self::conclusion::Conclusion;
+pub(crate) use self::prepare::{PreparedReload, ReadResult, ReloadFailure, Running};
+use self::vote::ReloadVote;
+use crate::kronosnet::KnetTransport;
+use crate::outbox::Outbox;
+use crate::timer::Timers;
 
-/// What a tool waits for: 1 while a reload is under way.
-const IN_PROGRESS: [&str; 2] =
-    ["config.totemconfig_reload_in_progress", "config.reload_in_progress"];
-/// How the last reload ended, as clients are told; none has been before it is there.
-const STATUS: &str = "config.reload_status";
-/// Why the last vote on a reload has failed. The reply to the client has no room for it.
-const ERROR: &str = "config.reload_error";
-/// How often the files are read for a node that is not listed.
-const LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
+/// How often the files are read because of nodes that are not in the nodelist.
+const UNLISTED_READ_INTERVAL: Duration = Duration::from_secs(2);
 const UNLISTED_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Reloads {
-    is_voter: bool,
-    /// What the driver is reading the files for.
-    current: Option<Request>,
-    /// What has been requested since, and may need newer files.
-    next: Option<Request>,
-    electorate: vote::Electorate,
-    vote: Option<vote::Vote>,
-    next_lookup: Mono,
+#[derive(Clone, Debug)]
+pub(crate) struct Reloader {
+    /// The request for which the driver is reading the files.
+    reading: Option<ReloadRequest>,
+    /// The requests that have arrived since, merged into one. They may need newer files.
+    queued: Option<ReloadRequest>,
+    vote: ReloadVote,
+    next_unlisted_read: Mono,
     next_unlisted_log: Mono,
 }
 
-impl Reloads {
-    pub(crate) fn new(is_voter: bool) -> Self {
-        Self { is_voter, ..Self::default() }
-    }
-}
-
-/// The reasons for one reading of the files.
+/// The reasons for reading the files once.
 #[derive(Clone, Debug, Default)]
-struct Request {
+pub(crate) struct ReloadRequest {
     /// This node applies the files without a vote.
     is_local: bool,
-    askers: Vec<Conn>,
-    /// This node votes with the files.
+    /// The local clients that wait for the result.
+    clients: Vec<Conn>,
+    /// This node votes in this round, based on the files.
     round: Option<Round>,
-    /// This node applies the files if they list this node.
+    /// This node applies the files if they list this other node.
     unlisted: Option<Node>,
 }
 
-/// A configuration that this node can apply.
-struct Prepared {
-    config: Config,
-    plan: Plan,
-    /// The log line about an ignored transport.
-    transport: Option<String>,
-    key_fingerprint: u64,
+impl ReloadRequest {
+    /// A reload of this node alone.
+    pub(crate) fn local(client: Option<Conn>) -> Self {
+        Self { is_local: true, clients: client.into_iter().collect(), ..Self::default() }
+    }
 }
 
-impl Membership {
-    /// Reloads this node alone.
-    pub(crate) fn reload(&mut self, asker: Option<Conn>) {
-        let askers = asker.into_iter().collect();
-        self.request_files(Request { is_local: true, askers, ..Request::default() });
+/// What the daemon must do with the files that the driver has read.
+pub(crate) enum AfterRead {
+    /// Multicast this message with the node's ballot.
+    Vote(Vec<u8>),
+    Conclude(Conclusion),
+    Discard,
+}
+
+impl Reloader {
+    pub(crate) fn new(me: Node, is_voter: bool) -> Self {
+        Self {
+            reading: None,
+            queued: None,
+            vote: ReloadVote::new(me, is_voter),
+            next_unlisted_read: Mono::default(),
+            next_unlisted_log: Mono::default(),
+        }
     }
 
-    /// [CONF-23] The file may have reached this node only after the reload that added a node.
-    pub(crate) fn on_unlisted(&mut self, now: Now, node: Node, named_by: Node) {
-        if self.reloads.next_unlisted_log <= now.mono {
-            self.reloads.next_unlisted_log = now.mono + UNLISTED_LOG_INTERVAL;
+    /// A member has asked all members to reload. They vote on it, if all of them support that.
+    pub(crate) fn on_cluster_reload(
+        &mut self,
+        now: Mono,
+        client: Option<Conn>,
+        timers: &mut Timers,
+    ) -> ReloadRequest {
+        match self.vote.open(now, client, timers) {
+            Some(round) => ReloadRequest { round: Some(round), ..ReloadRequest::default() },
+            None => ReloadRequest::local(client),
+        }
+    }
+
+    /// [CONF-23] A member's join names a node that is not in the nodelist. The file that adds the
+    /// node may have reached this host only after the reload, so it is read again.
+    pub(crate) fn on_unlisted_node(
+        &mut self,
+        now: Mono,
+        node: Node,
+        named_by: Node,
+        out: &mut Outbox,
+    ) -> Option<ReloadRequest> {
+        if self.next_unlisted_log <= now {
+            self.next_unlisted_log = now + UNLISTED_LOG_INTERVAL;
             let text = format!(
                 "Node {} wants a ring with node {}, which is not in this node's nodelist. Copy \
                  the current corosync.conf to this node",
                 named_by.0, node.0
             );
-            self.log("TOTEM", Level::Warning, text);
+            out.log("TOTEM", Level::Warning, text);
         }
-        if self.reloads.next_lookup <= now.mono {
-            self.reloads.next_lookup = now.mono + LOOKUP_INTERVAL;
-            self.request_files(Request { unlisted: Some(node), ..Request::default() });
-        }
-    }
-
-    fn request_files(&mut self, request: Request) {
-        self.expect_key_change();
-        let next = self.reloads.next.get_or_insert_default();
-        next.is_local |= request.is_local;
-        next.askers.extend(request.askers);
-        next.round = request.round.or(next.round);
-        next.unlisted = request.unlisted.or(next.unlisted);
-        self.begin_reading();
-    }
-
-    /// The driver keeps only the key that it has read last, so no reading may follow a ballot.
-    fn begin_reading(&mut self) {
-        let Reloads { current, next, vote, .. } = &mut self.reloads;
-        if current.is_none() && next.is_some() && !vote.as_ref().is_some_and(vote::Vote::is_cast) {
-            *current = next.take();
-            self.out.push_back(Output::ReadConfig);
-        }
-    }
-
-    fn read_next(&mut self, now: Now) {
-        self.begin_reading();
-        if self.reloads.current.is_none() && self.reloads.vote.is_none() {
-            self.resume_key_change(now);
-        }
-    }
-
-    pub(crate) fn config_read(&mut self, now: Now, read: Result<Vec<u8>, String>) {
-        let Some(request) = self.reloads.current.take() else { return };
-        if self.is_voting_in(request.round) {
-            self.cast(now, request.askers, read);
-        } else if request.is_local {
-            self.conclude_reload(now, request.askers, Some(read), None);
-        } else if let Some(node) = request.unlisted.filter(|node| self.only_adds(&read, *node)) {
-            let text = format!("Reloading, because corosync.conf now lists node {}", node.0);
-            self.log("CFG", Level::Notice, text);
-            self.conclude_reload(now, Vec::new(), Some(read), None);
-        }
-        self.read_next(now);
-    }
-
-    /// Whether the files list a node, and keep the key, the nodes and the links that are in use.
-    fn only_adds(&mut self, read: &Result<Vec<u8>, String>, node: Node) -> bool {
-        self.prepare(read.clone()).is_ok_and(|Prepared { plan, .. }| {
-            plan.joined.iter().any(|(_, member)| member.node == node)
-                && plan.left.is_empty()
-                && !plan.changes_protection
+        (self.next_unlisted_read <= now).then(|| {
+            self.next_unlisted_read = now + UNLISTED_READ_INTERVAL;
+            ReloadRequest { unlisted: Some(node), ..ReloadRequest::default() }
         })
     }
 
-    /// Applies the files, if there are any, and answers the clients. `failure` is that of the vote.
-    fn conclude_reload(
+    pub(crate) fn enqueue(&mut self, request: ReloadRequest, out: &mut Outbox) {
+        let queued = self.queued.get_or_insert_default();
+        queued.is_local |= request.is_local;
+        queued.clients.extend(request.clients);
+        queued.round = request.round.or(queued.round);
+        queued.unlisted = request.unlisted.or(queued.unlisted);
+        self.start_queued_read(out);
+    }
+
+    /// The driver keeps only the crypto key that it has read last. So the files are not read
+    /// between this node's ballot and the end of the vote, which may apply that key.
+    pub(crate) fn start_queued_read(&mut self, out: &mut Outbox) {
+        if self.reading.is_none() && self.queued.is_some() && !self.vote.has_voted() {
+            self.reading = self.queued.take();
+            out.push(Output::ReadConfig);
+        }
+    }
+
+    /// Whether no read and no vote is in progress.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.reading.is_none() && self.vote.open_round().is_none()
+    }
+
+    /// Returns `None` if no read was requested.
+    pub(crate) fn on_files_read(
         &mut self,
-        now: Now,
-        askers: Vec<Conn>,
-        read: Option<Result<Vec<u8>, String>>,
-        failure: Option<(Status, String)>,
-    ) {
-        IN_PROGRESS.iter().for_each(|key| self.map.set(key, Value::U8(1)));
-        let mut status = Status::Ok;
-        match read.map(|read| self.prepare(read)) {
-            Some(Ok(prepared)) => self.apply(now, prepared),
-            Some(Err(why)) => {
-                self.log("CFG", Level::Error, why);
-                status = Status::InvalidParam;
-            }
-            None => {}
+        files: ReadResult,
+        running: Running<'_>,
+        knet: Option<&KnetTransport>,
+        out: &mut Outbox,
+    ) -> Option<AfterRead> {
+        let request = self.reading.take()?;
+        debug_assert!(!self.vote.has_voted(), "no read follows a ballot");
+        if request.round.is_some() && request.round == self.vote.open_round() {
+            let answer = match PreparedReload::new(files.clone(), running, out) {
+                Ok(prepared) => proposal::answer(running.config, &prepared, knet),
+                Err(failure) => Answer::Refused(failure.to_string()),
+            };
+            return Some(AfterRead::Vote(self.vote.cast(answer, files, request.clients)));
         }
-        if let Some((of_vote, why)) = failure {
-            status = of_vote;
-            self.map.set(ERROR, Value::text(&why));
-            self.log(
-                "CFG",
-                if status == Status::TryAgain { Level::Warning } else { Level::Error },
-                why,
-            );
-        } else {
-            // The key exists only after a failure.
-            let _ = self.map.store.delete(ERROR);
+        if request.is_local {
+            return Some(AfterRead::Conclude(Conclusion::local(request.clients, files)));
         }
-        self.map.set(STATUS, Value::I32(status.code()));
-        IN_PROGRESS.iter().for_each(|key| self.map.set(key, Value::U8(0)));
-        for asker in askers {
-            self.services.handle(now, services::Input::Reloaded { asker, status });
+        let Some(node) = request.unlisted else { return Some(AfterRead::Discard) };
+        if !PreparedReload::new(files.clone(), running, out).is_ok_and(|it| it.only_adds(node)) {
+            return Some(AfterRead::Discard);
         }
+        let text = format!("Reloading, because corosync.conf now lists node {}", node.0);
+        out.log("CFG", Level::Notice, text);
+        Some(AfterRead::Conclude(Conclusion::local(Vec::new(), files)))
     }
 
-    /// Makes every check, so that applying the result cannot fail.
-    fn prepare(&mut self, read: Result<Vec<u8>, String>) -> Result<Prepared, String> {
-        let unread = |why: String| format!("Unable to reload config file: {why}");
-        let reading = Reading::decode(&read.map_err(unread)?);
-        let reading = reading.map_err(|why| unread(why.to_string()))?;
-        let read = reading.config_beside(&self.config.totem);
-        let (config, transport) = read.map_err(|refused| refused.at_reload())?;
-        let plan = plan(&self.config, &self.map.running(), &config, reading.keys_differ);
-        let plan = plan.map_err(|refused| self.explain(refused))?;
-        Ok(Prepared { config, plan, transport, key_fingerprint: reading.key_fingerprint })
+    /// Announces in cmap's version message that this node votes on reloads.
+    pub(crate) fn announce(&self, message: &mut Message) {
+        self.vote.announce(message);
     }
 
-    fn apply(&mut self, now: Now, Prepared { mut config, plan, transport, .. }: Prepared) {
-        keep_sockets(&self.config, &mut config);
-        for line in plan.ignored.into_iter().chain(transport) {
-            self.log("CFG", Level::Notice, line);
-        }
-        for warning in &config.warnings {
-            if !self.config.warnings.contains(warning) {
-                self.log("CFG", Level::Warning, warning);
-            }
-        }
-        let (joined, left) = (log_lines::of_first_link(&config, &plan.joined), plan.left);
-        let left = log_lines::of_first_link(&self.config, &left);
-        if plan.changes_protection {
-            self.begin_key_change(now);
-        }
-        self.change_map(now, plan.changes);
-        self.adopt(now, config);
-        self.say_members("removing", &left);
-        self.say_members("adding new", &joined);
-        self.recount(now);
-        self.set_logs();
+    pub(crate) fn on_announcement(&mut self, from: Node, message: &Message) {
+        self.vote.on_announcement(from, message);
     }
 
-    /// What the daemon itself makes of the new values comes when all are there.
-    fn change_map(&mut self, now: Now, changes: Vec<Change>) {
-        self.is_applying = true;
-        for change in changes {
-            match change {
-                Change::Delete(key) => {
-                    // It may be gone by now: tools change the map, too.
-                    let _ = self.map.store.delete(&key);
-                }
-                Change::Set(key, value) => self.map.set(&key, value),
-            }
-        }
-        let notices = self.map.service.notices(&mut self.map.store);
-        self.map_wants(now, notices);
-        self.is_applying = false;
+    /// A new ring cancels an open vote.
+    pub(crate) fn on_new_ring(
+        &mut self,
+        ring_seq: u64,
+        members: &BTreeSet<Node>,
+        timers: &mut Timers,
+    ) -> Option<Conclusion> {
+        self.vote.on_new_ring(ring_seq, members, timers)
     }
 
-    fn explain(&mut self, refused: RefusedReload) -> String {
-        match refused {
-            RefusedReload::RestartNeeded { reason }
-            | RefusedReload::LocalNodeChanged { reason } => {
-                format!("Unable to reload config file: {reason}")
-            }
-            RefusedReload::LinkChanged { details, reason } => {
-                for line in details {
-                    self.log("CFG", Level::Error, line);
-                }
-                format!("Cannot configure new interface definitions: {reason}")
-            }
-        }
+    /// Returns the conclusion if this ballot ends the vote.
+    pub(crate) fn on_ballot(
+        &mut self,
+        from: Node,
+        ballot: &[u8],
+        timers: &mut Timers,
+        out: &mut Outbox,
+    ) -> Option<Conclusion> {
+        self.vote.on_ballot(from, ballot, timers, out)
+    }
+
+    /// Returns the message to multicast, which cancels the vote on all members.
+    pub(crate) fn on_vote_timeout(&self) -> Vec<u8> {
+        self.vote.on_timeout()
     }
 }

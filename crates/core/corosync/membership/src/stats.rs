@@ -11,55 +11,61 @@ use services::cmap::stats::Stats;
 use services::cmap::{Type, Value};
 use totem::Totem;
 
-use crate::kronosnet::{KnetStats, Kronosnet};
+use crate::kronosnet::{KnetStats, KnetTransport};
 
-/// Pauses of the process that are remembered.
-const MISSES: usize = 10;
+/// How many scheduling pauses are kept.
+const MAX_PAUSES: usize = 10;
 const NS_PER_MS: i64 = 1_000_000;
 
-/// A local connection, as far as statistics go.
+/// The counters that the daemon keeps itself. Totem and knet have their own.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Statistics {
+    connections: BTreeMap<Conn, ConnectionStats>,
+    closed_connections: u64,
+    /// The newest first.
+    pauses: VecDeque<SchedulingPause>,
+    /// The driver's counters, as it has last reported them.
+    driver_counters: Vec<(String, u64)>,
+    /// The number of datagrams that were addressed to another node. `None` hides the key.
+    misdirected: Option<u64>,
+}
+
+/// The statistics of one local client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Connection {
+struct ConnectionStats {
     service: Service,
     pid: u32,
     process: String,
-    /// Whether trackers have been notified of it.
+    /// Whether the clients that track statistics have been notified of the connection.
     is_announced: bool,
     requests: u64,
     responses: u64,
     events: u64,
-    /// Requests are held back.
-    held: bool,
-    holds: u64,
-    /// More waits for the client than its channel takes.
-    blocked: bool,
-    blocks: u64,
+    /// Whether flow control is holding the client's requests back.
+    is_throttled: bool,
+    flow_control_changes: u64,
+    /// Whether the driver is queueing output, because the client's buffer is full.
+    is_blocked: bool,
+    times_blocked: u64,
 }
 
-/// A time that the process stood still.
+/// A period in which the process did not run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Miss {
+struct SchedulingPause {
+    /// The wall-clock time at which the pause was noticed.
     at_ms: u64,
     ms: u64,
 }
 
-/// What the daemon counts itself.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Counts {
-    connections: BTreeMap<Conn, Connection>,
-    closed: u64,
-    /// The newest first.
-    misses: VecDeque<Miss>,
-    /// What the driver counts, as it was told last.
-    of_driver: Vec<(String, u64)>,
-    /// Protected datagrams that were sent to another node, and came here; None:
-    /// nothing is protected.
-    misdirected: Option<u64>,
-}
+impl Statistics {
+    /// With protected udp or udpu, `stats.crypto.misdirected` exists from the start. With knet it
+    /// appears with the first such datagram.
+    pub(crate) fn new(shows_misdirected: bool) -> Self {
+        Self { misdirected: shows_misdirected.then_some(0), ..Self::default() }
+    }
 
-impl Counts {
-    pub(crate) fn accepted(&mut self, conn: Conn, service: Service, pid: u32) {
-        let connection = Connection {
+    pub(crate) fn add_connection(&mut self, conn: Conn, service: Service, pid: u32) {
+        let connection = ConnectionStats {
             service,
             pid,
             process: String::new(),
@@ -67,15 +73,15 @@ impl Counts {
             requests: 0,
             responses: 0,
             events: 0,
-            held: false,
-            holds: 0,
-            blocked: false,
-            blocks: 0,
+            is_throttled: false,
+            flow_control_changes: 0,
+            is_blocked: false,
+            times_blocked: 0,
         };
         self.connections.insert(conn, connection);
     }
 
-    pub(crate) fn named(&mut self, conn: Conn, process: String) {
+    pub(crate) fn set_process_name(&mut self, conn: Conn, process: String) {
         if let Some(connection) = self.connections.get_mut(&conn) {
             connection.process = process;
         }
@@ -87,13 +93,13 @@ impl Counts {
         connection.is_some_and(|connection| !std::mem::replace(&mut connection.is_announced, true))
     }
 
-    pub(crate) fn closed(&mut self, conn: Conn) {
+    pub(crate) fn remove_connection(&mut self, conn: Conn) {
         if self.connections.remove(&conn).is_some() {
-            self.closed += 1;
+            self.closed_connections += 1;
         }
     }
 
-    pub(crate) fn frame(&mut self, conn: Conn, frame: &Frame) {
+    pub(crate) fn count_frame(&mut self, conn: Conn, frame: &Frame) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         match frame.channel {
             Channel::Request => connection.requests += 1,
@@ -102,96 +108,91 @@ impl Counts {
         }
     }
 
-    pub(crate) fn flow_control(&mut self, conn: Conn, level: u8) {
+    pub(crate) fn set_flow_control(&mut self, conn: Conn, level: u8) {
         if let Some(connection) = self.connections.get_mut(&conn) {
-            connection.held = level > 0;
-            connection.holds += 1;
+            connection.is_throttled = level > 0;
+            connection.flow_control_changes += 1;
         }
     }
 
-    pub(crate) fn blocked(&mut self, conn: Conn, blocked: bool) {
+    pub(crate) fn set_blocked(&mut self, conn: Conn, blocked: bool) {
         if let Some(connection) = self.connections.get_mut(&conn) {
-            connection.blocked = blocked;
-            connection.blocks += u64::from(blocked);
+            connection.is_blocked = blocked;
+            connection.times_blocked += u64::from(blocked);
         }
     }
 
-    /// Datagrams are protected from now on.
-    pub(crate) fn protect(&mut self) {
-        self.misdirected = Some(0);
-    }
-
-    pub(crate) fn misdirected(&mut self) {
+    pub(crate) fn count_misdirected(&mut self) {
         *self.misdirected.get_or_insert(0) += 1;
     }
 
-    pub(crate) fn of_driver(&mut self, counters: Vec<(String, u64)>) {
-        self.of_driver = counters;
+    pub(crate) fn set_driver_counters(&mut self, counters: Vec<(String, u64)>) {
+        self.driver_counters = counters;
     }
 
-    pub(crate) fn stood_still(&mut self, now: Now, ms: u64) {
-        self.misses.truncate(MISSES - 1);
+    pub(crate) fn record_pause(&mut self, now: Now, ms: u64) {
+        self.pauses.truncate(MAX_PAUSES - 1);
         let at_ms = u64::try_from(now.wall.0 / NS_PER_MS).unwrap_or(0);
-        self.misses.push_front(Miss { at_ms, ms });
+        self.pauses.push_front(SchedulingPause { at_ms, ms });
     }
 
     pub(crate) fn clear_connections(&mut self) {
-        self.closed = 0;
+        self.closed_connections = 0;
         for connection in self.connections.values_mut() {
             connection.requests = 0;
             connection.responses = 0;
             connection.events = 0;
-            connection.holds = 0;
-            connection.blocks = 0;
+            connection.flow_control_changes = 0;
+            connection.times_blocked = 0;
         }
     }
 
-    pub(crate) fn clear_misses(&mut self) {
-        self.misses.clear();
+    pub(crate) fn clear_pauses(&mut self) {
+        self.pauses.clear();
     }
 
-    /// The keys of one connection, for those who track them.
-    pub(crate) fn keys_of(&self, conn: Conn) -> Vec<(String, Value)> {
-        self.connections.get(&conn).map_or_else(Vec::new, |connection| connection.shown(conn))
+    /// The keys of one connection, for the clients that track them.
+    pub(crate) fn connection_keys(&self, conn: Conn) -> Vec<(String, Value)> {
+        self.connections.get(&conn).map_or_else(Vec::new, |connection| connection.keys(conn))
     }
 
-    fn shown(&self) -> impl Iterator<Item = (String, Value)> + '_ {
+    fn keys(&self) -> impl Iterator<Item = (String, Value)> + '_ {
         let active = u64::try_from(self.connections.len()).unwrap_or(u64::MAX);
-        let global = [("active", active), ("closed", self.closed)];
+        let global = [("active", active), ("closed", self.closed_connections)];
         let global = global.map(|(name, n)| (format!("stats.ipcs.global.{name}"), Value::U64(n)));
-        let misses = self.misses.iter().enumerate().flat_map(|(i, miss)| {
+        let pauses = self.pauses.iter().enumerate().flat_map(|(i, pause)| {
             let key = |name: &str| format!("stats.schedmiss.{i}.{name}");
-            let at = (key("timestamp"), Value::U64(miss.at_ms));
-            // No pause is so long that a float cannot tell it.
+            let at = (key("timestamp"), Value::U64(pause.at_ms));
+            // Upstream shows the delay as a float, which is exact for pauses of up to four hours.
             #[allow(clippy::cast_precision_loss)]
-            let delay = miss.ms as f32;
+            let delay = pause.ms as f32;
             [at, (key("delay"), Value::Float(delay))]
         });
-        let connections = self.connections.iter().flat_map(|(conn, c)| c.shown(*conn));
-        let of_driver = self.of_driver.iter();
-        let of_driver = of_driver.map(|(name, n)| (format!("stats.{name}"), Value::U64(*n)));
+        let connections = self.connections.iter().flat_map(|(conn, stats)| stats.keys(*conn));
+        let driver = self.driver_counters.iter();
+        let driver = driver.map(|(name, n)| (format!("stats.{name}"), Value::U64(*n)));
         let misdirected = self.misdirected;
         let misdirected =
             misdirected.map(|n| ("stats.crypto.misdirected".to_string(), Value::U64(n)));
-        of_driver.chain(misdirected).chain(global).chain(misses).chain(connections)
+        driver.chain(misdirected).chain(global).chain(pauses).chain(connections)
     }
 }
 
-impl Connection {
-    /// By the reference's names; where it has an address in its memory, there
-    /// is the connection's number.
-    fn shown(&self, conn: Conn) -> Vec<(String, Value)> {
+impl ConnectionStats {
+    /// The names are upstream's. Where those contain the address of a connection object, these
+    /// contain the connection's number.
+    fn keys(&self, conn: Conn) -> Vec<(String, Value)> {
         let Service(service) = self.service;
         let (pid, number) = (self.pid, conn.0);
         let values = [
             ("dispatched", Value::U64(self.events)),
-            ("flow_control", Value::U32(self.held.into())),
-            ("flow_control_count", Value::U64(self.holds)),
+            ("flow_control", Value::U32(self.is_throttled.into())),
+            ("flow_control_count", Value::U64(self.flow_control_changes)),
             ("invalid_request", Value::U64(0)),
-            ("overload", Value::U64(self.blocks)),
+            ("overload", Value::U64(self.times_blocked)),
             ("procname", Value::text(&self.process)),
-            ("queued", Value::U32(self.blocked.into())),
-            ("queueing", Value::I32(self.blocked.into())),
+            ("queued", Value::U32(self.is_blocked.into())),
+            ("queueing", Value::I32(self.is_blocked.into())),
             ("recv_retries", Value::U64(0)),
             ("requests", Value::U64(self.requests)),
             ("responses", Value::U64(self.responses)),
@@ -203,65 +204,67 @@ impl Connection {
     }
 }
 
-/// All statistics at one moment; put together when somebody asks for one.
-pub(crate) struct Seen<'a> {
+/// All statistics at one moment, as cmap keys. The keys are built only if a client reads one.
+pub(crate) struct StatsView<'a> {
     totem: &'a Totem,
-    counts: &'a Counts,
-    knet: Option<&'a Kronosnet>,
+    statistics: &'a Statistics,
+    knet: Option<&'a KnetTransport>,
     now: Mono,
+    /// All keys except those of knet's links.
     values: OnceCell<BTreeMap<String, Value>>,
-    of_knet: OnceCell<KnetStats>,
+    knet_stats: OnceCell<KnetStats>,
 }
 
-impl<'a> Seen<'a> {
-    pub(crate) fn of(
+impl<'a> StatsView<'a> {
+    pub(crate) fn new(
         totem: &'a Totem,
-        counts: &'a Counts,
-        knet: Option<&'a Kronosnet>,
+        statistics: &'a Statistics,
+        knet: Option<&'a KnetTransport>,
         now: Mono,
     ) -> Self {
-        Self { totem, counts, knet, now, values: OnceCell::new(), of_knet: OnceCell::new() }
+        Self { totem, statistics, knet, now, values: OnceCell::new(), knet_stats: OnceCell::new() }
     }
 
-    fn of_knet(&self) -> &KnetStats {
-        self.of_knet.get_or_init(|| self.knet.map(KnetStats::of).unwrap_or_default())
+    fn knet_stats(&self) -> &KnetStats {
+        self.knet_stats.get_or_init(|| self.knet.map(KnetTransport::stats).unwrap_or_default())
     }
 
     fn values(&self) -> &BTreeMap<String, Value> {
         self.values.get_or_init(|| {
-            let mut values = of_ring(self.totem, self.now);
-            values.extend(self.counts.shown().chain(self.of_knet().handle()));
+            let mut values = totem_keys(self.totem, self.now);
+            values.extend(self.statistics.keys().chain(self.knet_stats().handle_keys()));
             values
         })
     }
 }
 
-fn of_ring(totem: &Totem, now: Mono) -> BTreeMap<String, Value> {
+fn totem_keys(totem: &Totem, now: Mono) -> BTreeMap<String, Value> {
     let stats = totem.stats();
     let counters = stats.counters().into_iter();
     let mut values: BTreeMap<String, Value> =
         counters.map(|(name, value)| (format!("stats.srp.{name}"), Value::U64(value))).collect();
     let mut put = |key: &str, value: Value| values.insert(format!("stats.{key}"), value);
-    let short = |value: u64| Value::U32(u32::try_from(value).unwrap_or(u32::MAX));
+    let saturated = |value: u64| Value::U32(u32::try_from(value).unwrap_or(u32::MAX));
     let since = stats.token_received_at().map_or(0, |at| (now - at).as_millis());
     let averages = stats.averages();
     put("srp.time_since_token_last_received", Value::U64(u64::try_from(since).unwrap_or(u64::MAX)));
     put("srp.continuous_gather", Value::U32(stats.continuous_gather));
     put("srp.continuous_sendmsg_failures", Value::U32(0));
     put("srp.firewall_enabled_or_nic_failure", Value::U8(stats.is_firewall_likely().into()));
-    put("srp.mtt_rx_token", short(averages.mtt_rx_token_ms));
-    put("srp.avg_token_workload", short(averages.avg_token_workload_ms));
-    put("srp.avg_backlog_calc", short(averages.avg_backlog_calc));
+    put("srp.mtt_rx_token", saturated(averages.mtt_rx_token_ms));
+    put("srp.avg_token_workload", saturated(averages.avg_token_workload_ms));
+    put("srp.avg_backlog_calc", saturated(averages.avg_backlog_calc));
     put("pg.msg_queue_avail", Value::U32(0));
     put("pg.msg_reserved", Value::U32(0));
     values
 }
 
-impl Stats for Seen<'_> {
+impl Stats for StatsView<'_> {
     fn value(&self, key: &str) -> Option<Value> {
         self.values().get(key).cloned().or_else(|| {
-            let first = self.of_knet().links_from(key).find(|(own, _)| own.as_str() >= key);
-            first.filter(|(own, _)| own == key).map(|(_, value)| value)
+            let first =
+                self.knet_stats().link_keys_from(key).find(|(found, _)| found.as_str() >= key);
+            first.filter(|(found, _)| found == key).map(|(_, value)| value)
         })
     }
 
@@ -273,7 +276,7 @@ impl Stats for Seen<'_> {
         let range = (from, Bound::Unbounded);
         let general = self.values().range::<str, _>(range).next();
         let general = general.map(|(key, value)| (key.clone(), value.value_type()));
-        let mut links = self.of_knet().links_from(after.unwrap_or(prefix).max(prefix));
+        let mut links = self.knet_stats().link_keys_from(after.unwrap_or(prefix).max(prefix));
         let of_link = links.find(|(key, _)| RangeBounds::<str>::contains(&range, key.as_str()));
         let of_link = of_link.map(|(key, value)| (key, value.value_type()));
         let first = general.into_iter().chain(of_link).min_by(|a, b| a.0.cmp(&b.0));

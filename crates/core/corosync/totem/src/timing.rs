@@ -1,60 +1,60 @@
-//! The options of the `totem` section that the protocol uses, with the
-//! reference's defaults (corosync.conf(5)).
+//! The timeouts and limits of the protocol, which the `totem` section of corosync.conf sets.
+//!
+//! Their defaults, their minimums and the formulas that derive one from another are defined here,
+//! and the option table of `corosync-conf` refers to them. All of them are upstream's, including
+//! the rounding, so that all nodes of a mixed ring detect a lost token at the same time [CONF-7].
 
 use std::fmt;
 use std::time::Duration;
 
-/// All timers in milliseconds, all constants in what they count.
-///
-/// The computed ones (`token` with its coefficient, `token_retransmit`, `hold`,
-/// `consensus`) are computed where the configuration is read;
-/// [`Timing::of_token`] does it the same way for tests and tools.
+/// The protocol's timeouts and limits. corosync.conf(5) describes the option behind each field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// Silence of the token after which a processor has failed.
+    /// How long the token may be absent before it is considered lost. This includes
+    /// `token_coefficient`.
     pub token_ms: u32,
-    /// Per cent of `token_ms` after which the silence is told; 0: never.
+    /// The percentage of `token_ms` after which a late token is logged. 0 disables the warning.
     pub token_warning_percent: u32,
-    /// How long a sent token waits for a sign of life before it is sent again.
+    /// How long a node waits for evidence that its token has arrived before it sends it again.
     pub token_retransmit_ms: u32,
     /// How long the representative holds the token of an idle ring.
     pub hold_ms: u32,
-    /// How often the token is sent again before it counts as lost.
+    /// How many retransmissions of the token fit into `token_ms` by default.
     pub retransmits_before_loss: u32,
-    /// How often a gathering node sends its join.
+    /// The interval between the join messages of a node in the gather state.
     pub join_ms: u32,
-    /// Longest random delay of a join, against bursts of many nodes.
+    /// The longest random delay before a join is sent, which avoids bursts in large rings.
     pub send_join_ms: u32,
-    /// How long agreement on a membership may take.
+    /// How long the nodes may take to agree on a membership.
     pub consensus_ms: u32,
-    /// How long a quiet ring waits before it looks for other rings.
+    /// How long a ring may be idle before it sends a message to detect other rings.
     pub merge_ms: u32,
-    /// How often a lost interface is looked at; the shell's, kept for cmap.
+    /// The interval at which the daemon checks its network interface. The ring does not use it.
     pub downcheck_ms: u32,
-    /// Rotations without receipt of a message after which a node gives up.
+    /// How many token rotations a node may fail to receive messages before it leaves the ring.
     pub fail_recv_const: u32,
-    /// Rotations without a message after which the token is held.
+    /// How many token rotations without a message make the representative hold the token.
     pub seqno_unchanged_const: u32,
-    /// Messages that all nodes may send together in one rotation.
+    /// How many messages all nodes together may send in one rotation.
     pub window_size: u32,
-    /// Messages that one node may send in one rotation.
+    /// How many messages one node may send in one rotation.
     pub max_messages: u32,
-    /// Rotations that a missing message is waited for before it is asked for.
+    /// How many rotations a message must be missing before its retransmission is requested.
     pub miss_count_const: u32,
-    /// Heartbeats that may fail; 0 turns the heartbeat off.
+    /// How many heartbeats may be missed. 0 disables the heartbeat.
     pub heartbeat_failures_allowed: u32,
-    /// Part of the heartbeat's deadline.
+    /// The network delay that is added to the heartbeat timeout.
     pub max_network_delay_ms: u32,
-    /// Whether a retransmission ends the holding of the token.
+    /// Whether a retransmission request keeps the representative from holding the token.
     pub cancel_token_hold_on_retransmit: bool,
 }
 
-/// A value that the protocol cannot work with, in words for the administrator.
+/// A value that the protocol cannot work with.
+#[deprecated = "later:BadTiming=TimingError"]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadTiming {
-    /// Name of the option.
+    /// The option's name in the `totem` section.
     pub option: &'static str,
-    /// What is wrong with it.
     pub reason: String,
 }
 
@@ -66,37 +66,40 @@ impl fmt::Display for BadTiming {
 
 impl std::error::Error for BadTiming {}
 
-/// No timer may be shorter than this; the reference has three ticks of 10 ms.
-const SHORTEST_MS: u32 = 30;
-/// The shortest time to hold the token, computed from the same ticks.
-const SHORTEST_HOLD_MS: u32 = 14;
-/// What the window of ordered messages can take beside a burst.
-const LARGEST_BURST: u32 = 8192;
+/// The kernel tick that upstream assumes.
+const TICK_MS: u32 = 10;
+/// The largest burst of messages that the window of ordered messages has room for.
+const MAX_BURST: u32 = 8192;
 
 impl Default for Timing {
     fn default() -> Self {
-        Self::of_token(3000)
+        Self::DEFAULT
     }
 }
 
 impl Timing {
+    /// The defaults for a ring of up to two nodes.
+    pub const DEFAULT: Self = Self::of_token(3000);
+    /// What each node after the second adds to the token timeout by default.
+    pub const DEFAULT_TOKEN_COEFFICIENT_MS: u32 = 650;
+    /// The minimum of every timeout except `hold`.
+    pub const MIN_TIMEOUT_MS: u32 = 3 * TICK_MS;
+    /// The hold time that results from the shortest retransmit timeout.
+    pub const MIN_HOLD_MS: u32 = Self::default_hold_ms(Self::MIN_TIMEOUT_MS);
+
     /// The defaults for a token timeout of `token_ms`.
-    pub fn of_token(token_ms: u32) -> Self {
+    pub const fn of_token(token_ms: u32) -> Self {
         let retransmits_before_loss = 4;
-        // In tenths, as the computed defaults have one decimal place.
-        let tenths = |value: u64| u32::try_from(value / 10).unwrap_or(u32::MAX);
-        let token_retransmit_ms =
-            u32::try_from(u64::from(token_ms) * 10 / (retransmits_before_loss * 10 + 2))
-                .unwrap_or(u32::MAX);
+        let token_retransmit_ms = Self::default_retransmit_ms(token_ms, retransmits_before_loss);
         Self {
             token_ms,
             token_warning_percent: 75,
             token_retransmit_ms,
-            hold_ms: tenths(u64::from(token_retransmit_ms) * 8).saturating_sub(10),
-            retransmits_before_loss: 4,
+            hold_ms: Self::default_hold_ms(token_retransmit_ms),
+            retransmits_before_loss,
             join_ms: 50,
             send_join_ms: 0,
-            consensus_ms: tenths(u64::from(token_ms) * 12),
+            consensus_ms: Self::default_consensus_ms(token_ms),
             merge_ms: 200,
             downcheck_ms: 1000,
             fail_recv_const: 2500,
@@ -110,61 +113,85 @@ impl Timing {
         }
     }
 
-    /// Checks each value and how they relate.
+    /// The token timeout of a cluster of `nodes` nodes. It wraps on overflow, as upstream's does.
+    pub const fn scaled_token_ms(token_ms: u32, coefficient_ms: u32, nodes: u32) -> u32 {
+        token_ms.wrapping_add(nodes.saturating_sub(2).wrapping_mul(coefficient_ms))
+    }
+
+    pub const fn default_retransmit_ms(token_ms: u32, retransmits_before_loss: u32) -> u32 {
+        cast_like_c(token_ms as f64 / (retransmits_before_loss as f64 + 0.2))
+    }
+
+    pub const fn default_hold_ms(token_retransmit_ms: u32) -> u32 {
+        cast_like_c(token_retransmit_ms as f64 * 0.8 - TICK_MS as f64)
+    }
+
+    /// 1.2 times the token timeout. Upstream rounds the product to single precision.
+    #[allow(clippy::cast_possible_truncation)]
+    pub const fn default_consensus_ms(token_ms: u32) -> u32 {
+        cast_like_c((1.2 * token_ms as f64) as f32 as f64)
+    }
+
+    /// Checks the range of each value, and that `consensus` is not shorter than `join`.
     pub fn validate(&self) -> Result<(), BadTiming> {
-        let timers = [
-            ("token", self.token_ms, SHORTEST_MS),
-            ("token_retransmit", self.token_retransmit_ms, SHORTEST_MS),
-            ("hold", self.hold_ms, SHORTEST_HOLD_MS),
-            ("join", self.join_ms, SHORTEST_MS),
-            ("consensus", self.consensus_ms, SHORTEST_MS),
-            ("merge", self.merge_ms, SHORTEST_MS),
-            ("downcheck", self.downcheck_ms, SHORTEST_MS),
-            ("max_network_delay", self.max_network_delay_ms, SHORTEST_MS),
+        let invalid = |option, reason| Err(BadTiming { option, reason });
+        let timeouts = [
+            ("token", self.token_ms, Self::MIN_TIMEOUT_MS),
+            ("token_retransmit", self.token_retransmit_ms, Self::MIN_TIMEOUT_MS),
+            ("hold", self.hold_ms, Self::MIN_HOLD_MS),
+            ("join", self.join_ms, Self::MIN_TIMEOUT_MS),
+            ("consensus", self.consensus_ms, Self::MIN_TIMEOUT_MS),
+            ("merge", self.merge_ms, Self::MIN_TIMEOUT_MS),
+            ("downcheck", self.downcheck_ms, Self::MIN_TIMEOUT_MS),
+            ("max_network_delay", self.max_network_delay_ms, Self::MIN_TIMEOUT_MS),
         ];
-        for (option, value, least) in timers {
-            if value < least {
-                return bad(option, format!("{value} ms is less than {least} ms"));
+        for (option, value, min) in timeouts {
+            if value < min {
+                return invalid(option, format!("{value} ms is less than {min} ms"));
             }
         }
         if self.consensus_ms < self.join_ms {
-            return bad("consensus", format!("shorter than join ({} ms)", self.join_ms));
+            return invalid("consensus", format!("shorter than join ({} ms)", self.join_ms));
         }
         if self.token_warning_percent > 100 {
-            return bad("token_warning", "must not exceed 100 percent".into());
+            return invalid("token_warning", "must not exceed 100 percent".into());
         }
         let counts = [("window_size", self.window_size), ("max_messages", self.max_messages)];
+        let max = MAX_BURST / 2;
         for (option, value) in counts {
-            if value == 0 || value > LARGEST_BURST / 2 {
-                return bad(
-                    option,
-                    format!("{value} is not in the range 1 to {}", LARGEST_BURST / 2),
-                );
+            if value == 0 || value > max {
+                return invalid(option, format!("{value} is not in the range 1 to {max}"));
             }
         }
         Ok(())
     }
 
-    /// When a token that went on is missed by the heartbeat, if that is used.
+    /// The heartbeat timeout, which detects the loss of a circulating token early. `None` if the
+    /// heartbeat is disabled, or would not expire before the token timeout.
     pub(crate) fn heartbeat(&self) -> Option<Duration> {
         if self.heartbeat_failures_allowed == 0 {
             return None;
         }
-        let silence = u64::from(self.heartbeat_failures_allowed)
+        let timeout_ms = u64::from(self.heartbeat_failures_allowed)
             * u64::from(self.token_retransmit_ms)
             + u64::from(self.max_network_delay_ms);
-        (silence < u64::from(self.token_ms)).then(|| Duration::from_millis(silence))
+        (timeout_ms < u64::from(self.token_ms)).then(|| Duration::from_millis(timeout_ms))
     }
 
-    /// When a silence of the token is told, if ever.
+    /// How long the token may be absent before a warning is logged. `None` if that is disabled.
     pub(crate) fn warning(&self) -> Option<Duration> {
-        let silence = u64::from(self.token_warning_percent) * u64::from(self.token_ms) / 100;
-        (silence > 0).then(|| Duration::from_millis(silence))
+        let delay_ms = u64::from(self.token_warning_percent) * u64::from(self.token_ms) / 100;
+        (delay_ms > 0).then(|| Duration::from_millis(delay_ms))
     }
 }
 
-fn bad(option: &'static str, reason: String) -> Result<(), BadTiming> {
-    Err(BadTiming { option, reason })
+/// Converts as C does on x86 when it casts to `int` and stores the result in an `unsigned`: a
+/// negative value becomes a large one, and a value out of range becomes `0x8000_0000`.
+#[allow(clippy::cast_possible_truncation)]
+const fn cast_like_c(value: f64) -> u32 {
+    let fits = value > i32::MIN as f64 - 1.0 && value < i32::MAX as f64 + 1.0;
+    let truncated = if fits { value as i32 } else { i32::MIN };
+    truncated.cast_unsigned()
 }
 
 #[cfg(test)]
@@ -178,21 +205,22 @@ mod tests {
         assert_eq!(computed, (238, 180, 1200));
         assert_eq!(Timing::default().consensus_ms, 3600);
         assert_eq!(Timing::default().validate(), Ok(()));
+        assert_eq!(Timing::MIN_HOLD_MS, 14);
     }
 
     #[test]
     fn impossible_values_are_named() {
-        type Spoil = fn(&mut Timing);
-        let cases: [(&str, Spoil); 5] = [
+        type Change = fn(&mut Timing);
+        let cases: [(&str, Change); 5] = [
             ("token", |t| t.token_ms = 29),
             ("hold", |t| t.hold_ms = 13),
             ("consensus", |t| t.consensus_ms = 40),
             ("window_size", |t| t.window_size = 0),
             ("token_warning", |t| t.token_warning_percent = 101),
         ];
-        for (option, spoil) in cases {
+        for (option, change) in cases {
             let mut timing = Timing::default();
-            spoil(&mut timing);
+            change(&mut timing);
             assert_eq!(timing.validate().unwrap_err().option, option);
         }
     }

@@ -15,6 +15,7 @@ pub(crate) fn address(node: u16, link: u8) -> IpAddr {
     [10, 0, link, u8::try_from(node).unwrap()].into()
 }
 
+#[allow(clippy::needless_update, reason = "a new link option needs no change here")]
 pub(crate) fn config(node: u16, links: u8) -> Config {
     let link = |link| LinkConfig {
         addresses: [1, 2].map(|node| (node, SocketAddr::new(address(node, link), 5405))).into(),
@@ -23,6 +24,7 @@ pub(crate) fn config(node: u16, links: u8) -> Config {
         ping_timeout: Duration::from_millis(1500),
         ping_precision: 2048,
         pong_count: 2,
+        ..LinkConfig::default()
     };
     Config {
         node,
@@ -32,8 +34,8 @@ pub(crate) fn config(node: u16, links: u8) -> Config {
         fixed_mtu: None,
         discovery_interval: Duration::from_secs(30),
         overhead: Overhead::default(),
-        is_changing_key: false,
         blocks_unlisted: true,
+        ..Config::default()
     }
 }
 

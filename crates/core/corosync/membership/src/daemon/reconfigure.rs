@@ -1,144 +1,140 @@
-//! What tools change in the map while the daemon runs, and what they ask it to
-//! log.
+//! Hands a new configuration to the components, after a reload or after a client has changed cmap.
 
-use corosync_conf::logging::Logging;
-use corosync_conf::{Config, Keys};
-use sansio::edge::{Level, Output};
-use sansio::wire::{Malformed, Reader, Writer};
+use corosync_conf::Config;
+use sansio::edge::Level;
 use sansio::{Core, Now};
-use services::cmap::Value;
 
-use crate::{Membership, translate};
-
-/// The section `logging` as it stands in the map: what [`Output::SetLogs`]
-/// carries.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogSettings {
-    /// Key by key.
-    pub keys: Vec<(String, String)>,
-}
-
-/// Longest key or value of the section.
-const FIELD_MAX: usize = 1 << 16;
-const SECTION: &str = "logging.";
-
-impl LogSettings {
-    /// What the keys mean.
-    ///
-    /// # Errors
-    /// A key has a value that means nothing.
-    pub fn logging(&self) -> Result<Logging, String> {
-        let keys = self.keys.iter().map(|(key, value)| (key.clone(), Value::text(value)));
-        Logging::of_keys(&keys.collect::<Keys>())
-    }
-
-    /// The bytes that [`LogSettings::decode`] reads.
-    pub fn encode(&self) -> Vec<u8> {
-        let mut w = Writer::new();
-        for (key, value) in &self.keys {
-            w.text(key).text(value);
-        }
-        w.finish()
-    }
-
-    /// Reads what [`LogSettings::encode`] wrote.
-    ///
-    /// # Errors
-    /// The bytes are something else.
-    pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
-        let mut r = Reader::new(bytes);
-        let mut keys = Vec::new();
-        while r.remaining() > 0 {
-            let key = r.text(FIELD_MAX, "a key")?.to_owned();
-            keys.push((key, r.text(FIELD_MAX, "a value")?.to_owned()));
-        }
-        Ok(Self { keys })
-    }
-}
+use super::Membership;
+use crate::kronosnet::KeyChangeAction;
+use crate::reload::{AfterRead, Conclusion, PreparedReload, ReadResult, ReloadRequest, Running};
+use crate::{log_lines, log_settings, translate};
 
 impl Membership {
-    /// Logs as the map says; a value that means nothing changes nothing.
-    pub(crate) fn set_logs(&mut self) {
-        let texts = self.map.store.iter().filter(|(key, _)| key.starts_with(SECTION));
-        let texts = texts.filter_map(|(key, value)| Some((key.into(), value.as_text()?.into())));
-        let settings = LogSettings { keys: texts.collect() };
-        match settings.logging() {
-            Ok(_) => self.out.push_back(Output::SetLogs(settings.encode())),
-            Err(why) => {
-                let text = format!("Keeping the previous logging settings: {why}");
-                self.log("MAIN", Level::Error, text);
-            }
+    pub(super) fn request_reload(&mut self, request: ReloadRequest) {
+        if let Some(key_change) = self.transport.key_change() {
+            key_change.pause();
+        }
+        self.reloader.enqueue(request, &mut self.out);
+    }
+
+    pub(super) fn on_files_read(&mut self, now: Now, files: ReadResult) {
+        let running = Running { config: &self.config, cmap: &self.cmap };
+        match self.reloader.on_files_read(files, running, self.transport.knet(), &mut self.out) {
+            None => return,
+            Some(AfterRead::Vote(ballot)) => self.multicast_agreed(now, ballot),
+            Some(AfterRead::Conclude(conclusion)) => self.conclude_reload(now, conclusion),
+            Some(AfterRead::Discard) => {}
+        }
+        self.continue_reloading(now);
+    }
+
+    pub(super) fn on_vote_closed(&mut self, now: Now, conclusion: Conclusion) {
+        self.conclude_reload(now, conclusion);
+        self.continue_reloading(now);
+    }
+
+    /// Starts the next queued reload. If there is none, a change of the key can continue.
+    fn continue_reloading(&mut self, now: Now) {
+        self.reloader.start_queued_read(&mut self.out);
+        if let Some(key_change) = self.transport.key_change().filter(|_| self.reloader.is_idle()) {
+            key_change.resume();
+            self.advance_key_change(now);
         }
     }
 
-    /// Takes over timers and the quorum section as they stand in the map.
-    pub(crate) fn take_settings(&mut self, now: Now) {
-        let new = match self.config.live(&self.map.running()) {
+    fn conclude_reload(&mut self, now: Now, mut conclusion: Conclusion) {
+        if let Some(prepared) = conclusion.begin(&self.config, &mut self.cmap, &mut self.out) {
+            self.apply_reload(now, prepared);
+        }
+        let (status, clients) = conclusion.finish(&mut self.cmap, &mut self.out);
+        for client in clients {
+            self.services.handle(now, services::Input::Reloaded { asker: client, status });
+        }
+    }
+
+    fn apply_reload(&mut self, now: Now, prepared: PreparedReload) {
+        let (removed, added) = prepared.first_link_changes(&self.config);
+        let PreparedReload { config, plan, .. } = prepared;
+        // The change of the key needs the old configuration, so it begins first.
+        if let Some(key_change) = self.transport.key_change().filter(|_| plan.changes_protection) {
+            let announcement = key_change.begin(now.mono, &self.config, &mut self.out);
+            self.multicast_agreed(now, announcement);
+        }
+        let notifications = self.cmap.begin_reload(plan.changes);
+        self.route_cmap_outputs(now, notifications);
+        self.cmap.end_reload();
+        self.replace_config(now, config);
+        log_lines::udpu_members(&self.config, &removed, &added, &mut self.out);
+        self.configure_votequorum(now);
+        log_settings::apply(self.cmap.store(), &mut self.out);
+    }
+
+    /// Applies the timeouts and quorum options that are set in cmap [CONF-14].
+    pub(super) fn apply_cmap_settings(&mut self, now: Now) {
+        let new = match self.config.with_cmap_changes(&self.cmap.snapshot()) {
             Ok(new) => new,
-            Err(refused) => {
+            Err(error) => {
                 let text = format!(
                     "Keeping the previous totem and quorum settings: {}",
-                    refused.reference_text()
+                    error.reference_text()
                 );
-                return self.log("TOTEM", Level::Error, text);
+                return self.out.log("TOTEM", Level::Error, text);
             }
         };
-        for (key, value) in new.totem.timing.runtime_keys() {
-            self.map.set(&key, value);
+        for (key, value) in new.runtime_keys() {
+            self.cmap.set(&key, value);
         }
-        let recount = translate::votes(&self.config) != translate::votes(&new);
-        self.adopt(now, new);
-        if recount {
-            self.recount(now);
+        let changes_votes =
+            translate::votequorum_config(&self.config) != translate::votequorum_config(&new);
+        self.replace_config(now, new);
+        if changes_votes {
+            self.configure_votequorum(now);
         }
     }
 
-    /// Runs on this configuration from now on.
-    pub(crate) fn adopt(&mut self, now: Now, config: Config) {
-        let old = std::mem::replace(&mut self.routes, translate::Routes::of(&config));
-        self.routes.keep_learnt(&old);
-        let timing = Box::new(translate::timing(&config));
-        let nodes = translate::nodes(&config);
-        // A node that this reload adds needs its `runtime.members.N.ip` when it joins.
-        for (node, shown) in translate::shown_addresses(&config) {
-            self.services.show_address(node, shown);
-        }
+    /// Gives the configuration to every component except votequorum and the logs.
+    fn replace_config(&mut self, now: Now, config: Config) {
+        debug_assert_eq!(config.local.node, self.node(), "a reload refuses a new node ID");
         self.config = config;
+        if let Some(udp) = self.transport.udp_mut() {
+            udp.reconfigure(&self.config);
+        }
+        // A node that this reload adds needs its `runtime.members.N.ip` when it joins.
+        for (node, text) in translate::address_texts(&self.config) {
+            self.services.show_address(node, text);
+        }
+        let timing = Box::new(self.config.totem.timing.clone());
+        let nodes = translate::listed_nodes(&self.config);
         self.totem.handle(now, totem::Input::Reconfigure { timing, nodes });
         self.configure_knet(now);
-        self.tell_addresses();
+        self.publish_transport_status();
         self.review_fast_failover(now);
     }
 
-    /// Hands the quorum section to the votes.
-    pub(crate) fn recount(&mut self, now: Now) {
-        if let Some(votes) = translate::votes(&self.config) {
+    fn configure_votequorum(&mut self, now: Now) {
+        if let Some(votes) = translate::votequorum_config(&self.config) {
             self.services.reconfigure(now, &votes);
         }
     }
 
-    /// For who looks for a mistake: how things stand, in the log.
-    pub(crate) fn log_state(&mut self) {
-        let ring = self.totem.ring_id();
-        let members: String = self.totem.members().map_or_else(String::new, |members| {
-            members.iter().map(|node| format!(" {}", node.0)).collect()
-        });
-        let quorate = if self.services.is_quorate() { "quorate" } else { "not quorate" };
-        self.log("MAIN", Level::Notice, format!("ring {ring}: members{members}, {quorate}"));
-        let votes: Vec<String> = self.services.votes().map_or_else(Vec::new, |votes| {
-            let line =
-                |(node, votes): (&sansio::cluster::Node, &services::votequorum::NodeVotes)| {
-                    format!("node {}: {votes:?}", node.0)
-                };
-            votes.nodes().iter().map(line).collect()
-        });
-        for line in votes {
-            self.log("VOTEQ", Level::Notice, line);
+    pub(super) fn configure_knet(&mut self, now: Now) {
+        let Some(knet) = self.transport.knet_mut() else { return };
+        let old_links = knet.link_snapshots();
+        knet.configure(now, &self.config, &mut self.out);
+        self.totem.limit_message_len(knet.advised_message_len());
+        if self.cmap.tracks_stats() {
+            for (event, keys) in knet.link_snapshots().changes_since(&old_links) {
+                self.notify_stats_trackers(event, keys);
+            }
         }
-        let processes = self.services.cpg().processes().iter();
-        let lines = processes.map(|p| format!("{}: pid {} on node {}", p.group, p.pid, p.node.0));
-        for line in lines.collect::<Vec<_>>() {
-            self.log("CPG", Level::Notice, line);
+    }
+
+    pub(super) fn advance_key_change(&mut self, now: Now) {
+        let Some(key_change) = self.transport.key_change() else { return };
+        match key_change.advance(now.mono, self.totem.members(), &self.config, &mut self.out) {
+            Some(KeyChangeAction::Announce(message)) => self.multicast_agreed(now, message),
+            Some(KeyChangeAction::ReconfigureLinks) => self.configure_knet(now),
+            None => {}
         }
     }
 }

@@ -1,231 +1,212 @@
-//! What the parts of the daemon want of each other.
-
-use std::collections::BTreeSet;
-use std::net::IpAddr;
+//! Passes each output of a component to the components that it is for, or to the driver.
 
 use bytes::Bytes;
-use corosync_conf::totem::Hash;
 use corosync_proto::{Group, Guarantee, Output as ServiceOutput, Status, SyncStep};
 use sansio::cluster::Node;
 use sansio::cluster::ring::{Configuration, ConfigurationKind};
-use sansio::edge::{Level, Output, PersistId};
+use sansio::edge::{Conn, Frame, Level, Output};
 use sansio::observe::Event;
 use sansio::{Core, Now};
-use services::cfg::{Interface, LinkStatus, NodeStatus};
-use services::cmap::service::Output as MapOutput;
+use services::cmap::Value;
+use services::cmap::service::Output as CmapOutput;
 use services::cmap::stats::Clear;
 use services::cmap::sync::{Message, Reason, Verdict};
 use totem::{Class, ExitReason, QueueLevel};
 
-use crate::daemon::{EXIT_KILLED, EXIT_NOT_STORED, Writer};
-use crate::kronosnet::Kronosnet;
-use crate::cmap::Reaction;
-use crate::{Membership, addressee, translate};
-
-/// The only message whose sender and source are surely the same node.
-const JOIN: u8 = 3;
+use super::Membership;
+use crate::cmap::{Direction, Reaction};
+use crate::kronosnet::KnetTransport;
+use crate::persistence::Requester;
+use crate::plugin::PacemakerPlugin;
+use crate::shutdown::{self, EXIT_KILLED, EXIT_RING_ID_NOT_STORED};
+use crate::{log_lines, log_settings};
 
 impl Membership {
-    /// Carries everything that somebody has to say to whom it is for.
-    pub(crate) fn pump(&mut self, now: Now) {
+    /// Routes outputs until no component has one. Totem comes last, so that each message has had all
+    /// its effects before the next one is delivered [TOTEM-9].
+    pub(super) fn route_outputs(&mut self, now: Now) {
         loop {
-            while let Some(output) = self.knet.as_mut().and_then(Kronosnet::poll_output) {
-                self.knet_wants(now, output);
+            while let Some(output) = self.transport.knet_mut().and_then(KnetTransport::poll_output)
+            {
+                self.route_knet_output(now, output);
             }
             if let Some(output) = self.services.poll_output() {
-                self.services_want(now, output);
+                self.route_service_output(now, output);
                 continue;
             }
             if let Some(output) = self.resources.poll_output() {
-                self.resources_want(output);
+                self.out.push_watchdog(output);
                 continue;
             }
-            let notices = self.map.service.notices(&mut self.map.store);
-            if !notices.is_empty() {
-                self.map_wants(now, notices);
+            let notifications = self.cmap.take_notifications();
+            if !notifications.is_empty() {
+                self.route_cmap_outputs(now, notifications);
                 continue;
             }
             match self.totem.poll_output() {
-                Some(output) => self.totem_wants(now, output),
+                Some(output) => self.route_totem_output(now, output),
                 None => return,
             }
         }
     }
 
-    fn totem_wants(&mut self, now: Now, output: totem::Output) {
+    fn route_knet_output(&mut self, now: Now, output: knet::Output) {
+        match output {
+            knet::Output::Send { link, to, bytes } => {
+                if let Some(knet) = self.transport.knet() {
+                    knet.transmit(link, to, bytes, &mut self.out);
+                }
+            }
+            knet::Output::Log { level, text } => self.out.log("KNET", level, text),
+            knet::Output::StatusChanged => self.publish_transport_status(),
+            knet::Output::Reachable(node) => self.totem.announce_to(now, Node(node.into())),
+            knet::Output::Resend => self.totem.retransmit_now(now),
+        }
+    }
+
+    fn route_totem_output(&mut self, now: Now, output: totem::Output) {
         match output {
             totem::Output::Send { to, bytes } => {
-                if let Some(knet) = &mut self.knet {
-                    return knet.send(now, to, &bytes);
-                }
-                for (link, address) in self.routes.to(to) {
-                    let mut bytes = bytes.to_vec();
-                    if let (true, totem::To::Node(node)) = (self.is_protected(), to) {
-                        addressee::write(&mut bytes, node);
-                    }
-                    self.out.push_back(Output::Send { link, to: address, bytes });
-                }
+                self.transport.send(now, to, &bytes, &mut self.out);
             }
             totem::Output::Persist { id, name, bytes } => {
-                self.persist(Writer::Ring(id), name, bytes);
+                self.writes.start(Requester::Ring(id), name, bytes, &mut self.out);
             }
             totem::Output::Deliver(delivery) => self.deliver(now, &delivery),
-            totem::Output::Configuration(configuration) => self.configured(now, configuration),
-            totem::Output::Unlisted { node, named_by } => self.on_unlisted(now, node, named_by),
+            totem::Output::Configuration(configuration) => self.on_membership(now, configuration),
+            totem::Output::Unlisted { node, named_by } => {
+                let request =
+                    self.reloader.on_unlisted_node(now.mono, node, named_by, &mut self.out);
+                if let Some(request) = request {
+                    self.request_reload(request);
+                }
+            }
             totem::Output::Level(level) => {
-                let full = level == QueueLevel::Critical;
-                self.services.handle(now, services::Input::RingFull(full));
+                let is_full = level == QueueLevel::Critical;
+                self.services.handle(now, services::Input::RingFull(is_full));
             }
-            totem::Output::Log { level, text } => self.log("TOTEM", level, text),
-            totem::Output::Exit(ExitReason::Left) => {
-                self.out.push_back(Output::Observe(Event::Left));
-                self.exit(0);
-            }
-            totem::Output::Exit(ExitReason::RingIdNotStored) => {
-                self.out.push_back(Output::Observe(Event::Left));
-                self.exit(EXIT_NOT_STORED);
+            totem::Output::Log { level, text } => self.out.log("TOTEM", level, text),
+            totem::Output::Exit(reason) => {
+                self.out.push(Output::Observe(Event::Left));
+                self.exit(match reason {
+                    ExitReason::Left => 0,
+                    ExitReason::RingIdNotStored => EXIT_RING_ID_NOT_STORED,
+                });
             }
         }
     }
 
-    pub(crate) fn is_protected(&self) -> bool {
-        self.config.totem.protection.hash != Hash::None
-    }
-
-    /// Whether a datagram is for this node [CRYPT-11].
-    pub(crate) fn is_addressee(&mut self, datagram: &[u8]) -> bool {
-        let is_for_us = !self.is_protected() || addressee::is_for(datagram, self.me);
-        if !is_for_us {
-            self.counts.misdirected();
-        }
-        is_for_us
-    }
-
-    /// The reference's cluster is of one byte order, and so is this one.
+    /// The services cannot decode the messages of a node with the other byte order.
     fn deliver(&mut self, now: Now, delivery: &totem::Delivery) {
         if delivery.swapped {
             let text = format!(
                 "Dropping a message from {}: big-endian nodes are not supported",
                 delivery.from
             );
-            return self.log("TOTEM", Level::Warning, text);
+            return self.out.log("TOTEM", Level::Warning, text);
         }
         let group = match delivery.group {
             totem::Group::Services => Group::Services,
             totem::Group::Sync => Group::Sync,
         };
         if group == Group::Services {
-            self.map.count(&delivery.bytes, "rx");
+            self.cmap.count_message(&delivery.bytes, Direction::Rx);
         }
         self.services.deliver(now, group, delivery.from, &delivery.bytes);
     }
 
-    fn configured(&mut self, now: Now, configuration: Configuration) {
-        if self.link_is_up.is_none() {
-            self.say_up();
-        }
+    /// Totem has installed a transitional or a regular membership.
+    fn on_membership(&mut self, now: Now, configuration: Configuration) {
+        self.interface.on_ring(self.config.local.address, &mut self.out);
         if configuration.kind == ConfigurationKind::Regular {
             let (ring, members) = (configuration.ring, configuration.members.clone());
-            if self.knet.is_none() {
-                self.tell_node_status(&members);
+            if let Some(udp) = self.transport.udp() {
+                udp.publish_node_status(&self.config, &members, self.services.cfg_mut());
             }
-            self.watch_links(now);
-            self.installed = Some(ring);
-            self.fast_failover.on_new_ring(now.mono, &members);
-            self.renew_electorate(now, ring.seq, &members);
-            self.out.push_back(Output::Observe(Event::View { ring, members }));
+            self.schedule_interface_check(now);
+            self.ring_status.install(ring);
+            self.fast_failover.on_new_ring(now.mono, ring, &members);
+            if let Some(cancelled) = self.reloader.on_new_ring(ring.seq, &members, &mut self.timers)
+            {
+                self.on_vote_closed(now, cancelled);
+            }
+            self.out.push(Output::Observe(Event::View { ring, members }));
         }
         self.services.handle(now, services::Input::Configuration(configuration));
     }
 
-    pub(crate) fn persist(&mut self, writer: Writer, name: String, bytes: Vec<u8>) {
-        self.persists += 1;
-        let id = PersistId(self.persists);
-        self.writing.insert(id, writer);
-        self.out.push_back(Output::Persist { id, name, bytes });
-    }
-
-    fn services_want(&mut self, now: Now, output: ServiceOutput) {
+    fn route_service_output(&mut self, now: Now, output: ServiceOutput) {
         match output {
             ServiceOutput::Mcast { group, guarantee, bytes } => {
-                self.submit(now, group, guarantee, bytes);
+                self.multicast(now, group, guarantee, bytes);
             }
-            ServiceOutput::Frame { conn, frame } => self.send(conn, frame),
+            ServiceOutput::Frame { conn, frame } => self.send_to_client(conn, frame),
             ServiceOutput::FlowControl { conn, level } => {
-                self.counts.flow_control(conn, level);
-                self.out.push_back(Output::FlowControl { conn, level });
+                self.statistics.set_flow_control(conn, level);
+                self.out.push(Output::FlowControl { conn, level });
             }
-            ServiceOutput::MapSet { key, value } => self.map.publish(&key, value),
+            ServiceOutput::MapSet { key, value } => self.cmap.publish(&key, value),
             ServiceOutput::Persist { name, bytes } => {
-                self.persist(Writer::Votes, name.to_owned(), bytes);
+                self.writes.start(Requester::Votequorum, name.to_owned(), bytes, &mut self.out);
             }
-            ServiceOutput::Quorate(_) => self.observe_quorum(),
-            ServiceOutput::Step { step, .. } => self.map_step(now, step),
-            ServiceOutput::Deliver { from, bytes, .. } => self.map_message(now, from, &bytes),
-            ServiceOutput::Synchronized(_) => self.synchronized(now),
-            ServiceOutput::Reload { asker, .. } => self.on_cluster_reload(now, asker),
-            ServiceOutput::Ballot { from, bytes } => self.on_ballot(now, from, &bytes),
+            ServiceOutput::Quorate(_) => {
+                self.ring_status.report_quorum(self.services.is_quorate(), &mut self.out);
+            }
+            ServiceOutput::Step { step, .. } => self.on_cmap_sync_step(now, step),
+            ServiceOutput::Deliver { from, bytes, .. } => {
+                self.on_version_message(now, from, &bytes);
+            }
+            ServiceOutput::Synchronized(_) => self.on_synchronized(now),
+            ServiceOutput::Reload { asker: client, .. } => {
+                let request = self.reloader.on_cluster_reload(now.mono, client, &mut self.timers);
+                self.request_reload(request);
+            }
+            ServiceOutput::Ballot { from, bytes } => {
+                let closed = self.reloader.on_ballot(from, &bytes, &mut self.timers, &mut self.out);
+                if let Some(conclusion) = closed {
+                    self.on_vote_closed(now, conclusion);
+                }
+            }
+            ServiceOutput::CryptoPhase { node, phase } => {
+                if let Some(key_change) = self.transport.key_change() {
+                    key_change.on_announcement(node, phase);
+                }
+                self.advance_key_change(now);
+            }
             ServiceOutput::ReopenLogs { asker } => {
-                self.out.push_back(Output::ReopenLogs);
+                self.out.push(Output::ReopenLogs);
                 let status = Status::Ok;
                 self.services.handle(now, services::Input::LogsReopened { asker, status });
             }
             ServiceOutput::Shutdown => self.leave(now),
             ServiceOutput::Killed { .. } => self.exit(EXIT_KILLED),
-            ServiceOutput::Log { part, level, text } => self.log(part, level, text),
-            ServiceOutput::CryptoPhase { node, phase } => self.on_crypto_phase(now, node, phase),
+            ServiceOutput::Log { part, level, text } => self.out.log(part, level, text),
             // Only the quorum service acts on this output of votequorum.
             ServiceOutput::Quorum(_) => {}
         }
     }
 
-    /// While the services synchronize, all that they send is part of it.
-    pub(crate) fn submit(&mut self, now: Now, group: Group, guarantee: Guarantee, bytes: Vec<u8>) {
-        let class = if self.services.is_synchronizing() { Class::Sync } else { Class::Ordinary };
-        let to = match group {
-            Group::Services => totem::Group::Services,
-            Group::Sync => totem::Group::Sync,
-        };
-        if group == Group::Services {
-            self.map.count(&bytes, "tx");
-        }
-        let safe = guarantee == Guarantee::Safe;
-        if let Err(why) = self.totem.submit(now, (to, class, safe), Bytes::from(bytes)) {
-            self.log("TOTEM", Level::Error, format!("Cannot send a service message: {why}"));
-        }
-    }
-
-    /// A verdict speaks of the ring that was installed last, also while the next
-    /// one is being formed. Votes that are counted before there is one are
-    /// nobody's verdict yet.
-    fn observe_quorum(&mut self) {
-        let Some(ring) = self.installed else { return };
-        let quorate = self.services.is_quorate();
-        self.out.push_back(Output::Observe(Event::Quorum { ring, quorate }));
-    }
-
-    fn synchronized(&mut self, now: Now) {
-        self.observe_quorum();
+    fn on_synchronized(&mut self, now: Now) {
+        self.ring_status.report_quorum(self.services.is_quorate(), &mut self.out);
         self.totem.handle(now, totem::Input::SyncDone);
-        if !std::mem::replace(&mut self.is_ready, true) {
-            self.out.push_back(Output::Ready);
-            self.start_pacemaker();
+        if self.ring_status.on_synchronized(&mut self.out) {
+            if !self.shutdown.is_leaving() {
+                PacemakerPlugin::start(&self.config, &mut self.out);
+            }
             self.review_fast_failover(now);
         }
     }
 
-    fn map_step(&mut self, now: Now, step: SyncStep) {
+    fn on_cmap_sync_step(&mut self, now: Now, step: SyncStep) {
         match step {
-            SyncStep::Init(start) => {
-                self.map.version.begin(&self.map.store, start.came_along.len());
-            }
+            SyncStep::Init(start) => self.cmap.begin_version_check(start.came_along.len()),
             SyncStep::Process => {
-                self.tell_version(now, Reason::Sync);
+                self.send_version_message(now, Reason::Sync);
                 self.services.map_synchronized(now);
             }
             SyncStep::Activate => {
-                if let Verdict::Exit(why) = self.map.version.activate() {
-                    self.log("CMAP", Level::Error, why);
+                if let Verdict::Exit(reason) = self.cmap.end_version_check() {
+                    self.out.log("CMAP", Level::Error, reason);
                     self.leave(now);
                 }
             }
@@ -233,154 +214,152 @@ impl Membership {
         }
     }
 
-    pub(crate) fn tell_version(&mut self, now: Now, reason: Reason) {
-        let mut message = Message::of(&self.map.store, reason);
-        self.announce_readiness(&mut message);
-        self.announce_voter(&mut message);
-        self.submit(now, Group::Services, Guarantee::Agreed, message.encode());
+    /// Besides `totem.config_version`, cmap's version message announces whether this node is ready
+    /// for fast failover and whether it votes on reloads.
+    fn send_version_message(&mut self, now: Now, reason: Reason) {
+        let mut message = Message::of(self.cmap.store(), reason);
+        self.fast_failover.announce(&mut message, &self.config, self.services.votes());
+        self.reloader.announce(&mut message);
+        self.multicast_agreed(now, message.encode());
     }
 
-    fn map_message(&mut self, now: Now, from: Node, bytes: &[u8]) {
+    fn on_version_message(&mut self, now: Now, from: Node, bytes: &[u8]) {
         match Message::decode(bytes, false) {
             Ok(message) => {
-                self.map.version.received(&mut self.map.store, self.me, from, &message);
-                self.on_readiness(now, from, &message);
-                self.note_voter(from, &message);
+                self.cmap.on_version_message(self.node(), from, &message);
+                self.fast_failover.on_announcement(from, &message);
+                self.review_fast_failover(now);
+                self.reloader.on_announcement(from, &message);
             }
-            Err(why) => {
-                self.log(
-                    "CMAP",
-                    Level::Warning,
-                    format!("Dropping a cmap message from {from}: {why}"),
-                );
+            Err(error) => {
+                let text = format!("Dropping a cmap message from {from}: {error}");
+                self.out.log("CMAP", Level::Warning, text);
             }
         }
     }
 
-    pub(crate) fn map_wants(&mut self, now: Now, outputs: Vec<MapOutput>) {
+    pub(super) fn route_cmap_outputs(&mut self, now: Now, outputs: Vec<CmapOutput>) {
         for output in outputs {
             match output {
-                MapOutput::Send { conn, frame } => self.send(conn, frame),
-                MapOutput::TooManyOpen => {
+                CmapOutput::Send { conn, frame } => self.send_to_client(conn, frame),
+                CmapOutput::TooManyOpen => {
                     let text = format!(
                         "Refusing a cmap request: the limit is {} open iterations, and as many \
                          trackers, per connection",
                         services::cmap::service::MAX_OPEN
                     );
-                    self.log("CMAP", Level::Warning, text);
+                    self.out.log("CMAP", Level::Warning, text);
                 }
-                MapOutput::Tell(notice) if self.resources.tracks(&notice) => {
-                    self.resources.changed(now, &notice, &mut self.map.store);
+                CmapOutput::Tell(notice) if self.resources.tracks(&notice) => {
+                    self.resources.changed(now, &notice, self.cmap.store_mut());
                 }
-                MapOutput::Tell(notice) => {
-                    if let Some(reaction) = self.map.react(&notice) {
-                        self.react(now, reaction);
+                CmapOutput::Tell(notice) => {
+                    if let Some(reaction) = self.cmap.react(&notice) {
+                        self.route_reaction(now, reaction);
                     }
                 }
-                MapOutput::Clear(what) => self.clear(what),
+                CmapOutput::Clear(scope) => self.clear_stats(scope),
             }
         }
     }
 
-    fn clear(&mut self, what: Clear) {
-        let all = what == Clear::All;
-        if all || what == Clear::Totem {
-            self.totem.clear_stats();
-        }
-        if let Some(knet) = self.knet.as_mut().filter(|_| all || what == Clear::Knet) {
-            knet.clear_stats();
-        }
-        if all || what == Clear::Ipc {
-            self.counts.clear_connections();
-        }
-        if all || what == Clear::SchedMiss {
-            self.counts.clear_misses();
-        }
-    }
-
-    pub(crate) fn resources_want(&mut self, output: services::watchdog::Output) {
-        match output {
-            services::watchdog::Output::ReadMachine => self.out.push_back(Output::ReadMachine),
-            services::watchdog::Output::Watchdog(order) => {
-                self.out.push_back(Output::Watchdog(order));
-            }
-            services::watchdog::Output::Reset(how) => self.out.push_back(Output::Reset(how)),
-            services::watchdog::Output::Log { part, level, text } => self.log(part, level, text),
-        }
-    }
-
-    fn react(&mut self, now: Now, reaction: Reaction) {
+    fn route_reaction(&mut self, now: Now, reaction: Reaction) {
         match reaction {
-            Reaction::Allow(who, allowed) => self.out.push_back(Output::Allow { who, allowed }),
+            Reaction::SetAccess(who, allowed) => self.out.push(Output::Allow { who, allowed }),
             Reaction::CancelWaitForAll => self.services.cancel_wait_for_all(now),
-            // Before the first synchronization it is told there.
-            Reaction::NewVersion => {
-                if self.is_ready {
-                    self.tell_version(now, Reason::NewVersion);
+            Reaction::AnnounceVersion => {
+                // Otherwise the first synchronization will send the version.
+                if self.ring_status.is_ready() {
+                    self.send_version_message(now, Reason::NewVersion);
                 }
             }
-            // A reload does all of it at once, at its end.
-            Reaction::Settings if !self.is_applying => self.take_settings(now),
-            Reaction::Logging if !self.is_applying => self.set_logs(),
-            Reaction::Settings | Reaction::Logging => {}
+            Reaction::ApplySettings => self.apply_cmap_settings(now),
+            Reaction::ApplyLogging => log_settings::apply(self.cmap.store(), &mut self.out),
             Reaction::ForceGather => {
-                self.log("MAIN", Level::Error, "Forcing into GATHER state");
+                self.out.log("MAIN", Level::Error, "Forcing into GATHER state");
                 self.totem.handle(now, totem::Input::ForceGather);
             }
-            Reaction::ShutdownTimeout(ms) => self.services.cfg_mut().set_shutdown_timeout(ms),
-            Reaction::DumpRecording => self.out.push_back(Output::DumpRecording),
-            Reaction::DumpState => self.log_state(),
+            Reaction::SetShutdownTimeout(ms) => self.services.cfg_mut().set_shutdown_timeout(ms),
+            Reaction::DumpRecording => self.out.push(Output::DumpRecording),
+            Reaction::DumpState => {
+                log_lines::state_dump(&self.totem, &self.services, &mut self.out);
+            }
         }
     }
 
-    /// Where nobody lists the nodes, a node is where its joins come from.
-    pub(crate) fn learn(&mut self, from: IpAddr, bytes: &[u8]) {
-        let node = bytes.get(5..9).and_then(|id| id.try_into().ok()).map(u32::from_le_bytes);
-        let (Some(&JOIN), Some(node)) = (bytes.get(3), node.filter(|node| *node != 0)) else {
-            return;
+    fn clear_stats(&mut self, scope: Clear) {
+        let includes = |part: Clear| scope == Clear::All || scope == part;
+        if includes(Clear::Totem) {
+            self.totem.clear_stats();
+        }
+        if let Some(knet) = self.transport.knet_mut().filter(|_| includes(Clear::Knet)) {
+            knet.clear_stats();
+        }
+        if includes(Clear::Ipc) {
+            self.statistics.clear_connections();
+        }
+        if includes(Clear::SchedMiss) {
+            self.statistics.clear_pauses();
+        }
+    }
+
+    /// To be called whenever a condition of fast failover may have changed.
+    pub(super) fn review_fast_failover(&mut self, now: Now) {
+        if self.ring_status.is_ready()
+            && self.fast_failover.must_announce(&self.config, self.services.votes())
+        {
+            self.send_version_message(now, Reason::NewVersion);
+        }
+        let votes = self.services.votes();
+        self.fast_failover.review(now.mono, &self.config, votes, &mut self.cmap, &mut self.out);
+    }
+
+    pub(super) fn flush_failure_detector(&mut self, now: Now) {
+        self.fast_failover.flush(now, &mut self.transport, &mut self.totem, &mut self.out);
+    }
+
+    pub(super) fn publish_transport_status(&mut self) {
+        self.transport.publish_status(&self.config, self.totem.members(), self.services.cfg_mut());
+    }
+
+    /// Multicasts a message that the daemon itself sends in the name of the cmap or cfg service.
+    pub(super) fn multicast_agreed(&mut self, now: Now, message: Vec<u8>) {
+        self.multicast(now, Group::Services, Guarantee::Agreed, message);
+    }
+
+    fn multicast(&mut self, now: Now, group: Group, guarantee: Guarantee, message: Vec<u8>) {
+        // Whatever the services send while they synchronize is part of the synchronization.
+        let class = if self.services.is_synchronizing() { Class::Sync } else { Class::Ordinary };
+        let to = match group {
+            Group::Services => totem::Group::Services,
+            Group::Sync => totem::Group::Sync,
         };
-        if self.routes.learn(Node(node), from) && self.config.local.position.is_none() {
-            self.services.show_address(Node(node), translate::shown_link(0, from));
-            self.tell_addresses();
+        if group == Group::Services {
+            self.cmap.count_message(&message, Direction::Tx);
+        }
+        let is_safe = guarantee == Guarantee::Safe;
+        if let Err(error) = self.totem.submit(now, (to, class, is_safe), Bytes::from(message)) {
+            self.out.log("TOTEM", Level::Error, format!("Cannot send a service message: {error}"));
         }
     }
 
-    /// Tells cfg what it shows of links and addresses.
-    pub(crate) fn tell_addresses(&mut self) {
-        if self.knet.is_some() {
-            return self.tell_link_status();
+    /// Notifies the cmap clients that track statistics of keys that are added or deleted.
+    pub(super) fn notify_stats_trackers(
+        &mut self,
+        event: services::cmap::Event,
+        keys: impl IntoIterator<Item = (String, Value)>,
+    ) {
+        for (conn, frame) in self.cmap.stats_notifications(event, keys) {
+            self.send_to_client(conn, frame);
         }
-        let address = self.config.local.address;
-        let interface = Interface { link: 0, address, status: "OK".into() };
-        let mut addresses = translate::addresses(&self.config);
-        for (node, address) in self.routes.learnt() {
-            addresses.insert(node, vec![address]);
-        }
-        let cfg = self.services.cfg_mut();
-        cfg.set_interfaces(vec![interface]);
-        cfg.set_addresses(addresses);
-        let members = self.totem.members().cloned().unwrap_or_default();
-        self.tell_node_status(&members);
     }
 
-    /// Without knet a link is up when its node is in the ring.
-    fn tell_node_status(&mut self, members: &BTreeSet<Node>) {
-        let mtu = totem::shown_mtu(self.config.totem.net_mtu);
-        let listed = self.config.links.first().into_iter().flat_map(|link| &link.members);
-        let listed = listed.map(|member| (member.node, member.address));
-        let status = listed.chain(self.routes.learnt()).map(|(node, address)| {
-            let reachable = members.contains(&node);
-            let link = LinkStatus {
-                enabled: true,
-                connected: reachable,
-                mtu,
-                source: address.to_string(),
-                ..LinkStatus::default()
-            };
-            let status = NodeStatus { reachable, links: vec![link], ..NodeStatus::default() };
-            (node, status)
-        });
-        let status = status.collect();
-        self.services.cfg_mut().set_node_status(status);
+    fn send_to_client(&mut self, conn: Conn, frame: Frame) {
+        self.statistics.count_frame(conn, &frame);
+        self.out.push(Output::Frame { conn, frame });
+    }
+
+    fn exit(&mut self, code: u8) {
+        shutdown::exit(code, &self.config, &mut self.resources, &mut self.out);
     }
 }

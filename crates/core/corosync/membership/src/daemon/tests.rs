@@ -1,3 +1,5 @@
+//! Tests of the whole core on a single node.
+
 use std::time::Duration;
 
 use corosync_conf::{Files, Host, Interface};
@@ -6,8 +8,8 @@ use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Level, Output, Who}
 use sansio::observe::Event;
 use sansio::{Core, Mono, NoJob, Now, run_due, step};
 
-use crate::*;
-use crate::stats::Seen;
+use crate::stats::StatsView;
+use crate::{Membership, Reading, Setup, translate};
 
 mod fast_failover;
 mod logging;
@@ -43,14 +45,14 @@ fn setup(text: &str) -> Setup {
     }
 }
 
-/// One node with a disk that takes everything at once.
-struct Node1 {
+/// One node, whose writes to disk succeed immediately.
+struct TestNode {
     core: Membership,
     now: Now,
-    said: Vec<Output<NoJob>>,
+    outputs: Vec<Output<NoJob>>,
 }
 
-impl Node1 {
+impl TestNode {
     fn new() -> Self {
         Self::of(setup(CONF))
     }
@@ -58,19 +60,19 @@ impl Node1 {
     fn of(setup: Setup) -> Self {
         let now = Now { mono: Mono(1), ..Now::default() };
         let core = Membership::new(now, setup).unwrap();
-        let mut this = Self { core, now, said: Vec::new() };
+        let mut this = Self { core, now, outputs: Vec::new() };
         let outputs: Vec<_> = std::iter::from_fn(|| this.core.poll_output()).collect();
-        this.take(outputs);
+        this.collect_outputs(outputs);
         this
     }
 
-    fn take(&mut self, outputs: Vec<Output<NoJob>>) {
+    fn collect_outputs(&mut self, outputs: Vec<Output<NoJob>>) {
         for output in outputs {
             let persisted = match &output {
                 Output::Persist { id, .. } => Some(*id),
                 _ => None,
             };
-            self.said.push(output);
+            self.outputs.push(output);
             if let Some(id) = persisted {
                 self.input(Input::Persisted(id));
             }
@@ -79,16 +81,16 @@ impl Node1 {
 
     fn input(&mut self, input: Input<NoJob>) {
         let outputs = step(&mut self.core, self.now, input);
-        self.take(outputs);
+        self.collect_outputs(outputs);
     }
 
-    /// Lets a second of the node's time pass, deadline by deadline.
+    /// Advances the node's clock by one second, and fires each timer that becomes due.
     fn run(&mut self) {
         let end = self.now.mono + Duration::from_secs(1);
         while let Some(at) = self.core.poll_timeout().filter(|at| *at <= end) {
             self.now.mono = at.max(self.now.mono);
             let outputs = run_due(&mut self.core, self.now);
-            self.take(outputs);
+            self.collect_outputs(outputs);
         }
         self.now.mono = end;
     }
@@ -100,19 +102,19 @@ impl Node1 {
         });
     }
 
-    fn answers(&self, to: Conn) -> Vec<(i32, i32)> {
-        let answers = self.said.iter().filter_map(|output| match output {
+    fn responses(&self, to: Conn) -> Vec<(i32, i32)> {
+        let responses = self.outputs.iter().filter_map(|output| match output {
             Output::Frame { conn, frame } if *conn == to && frame.channel == Channel::Response => {
                 Some((frame.id, frame.error))
             }
             _ => None,
         });
-        answers.collect()
+        responses.collect()
     }
 }
 
-fn running() -> Node1 {
-    let mut node = Node1::new();
+fn running() -> TestNode {
+    let mut node = TestNode::new();
     node.run();
     node
 }
@@ -121,37 +123,37 @@ fn running() -> Node1 {
 fn a_node_alone_forms_a_ring_and_becomes_quorate() {
     let node = running();
     assert!(node.core.services().is_quorate());
-    let place = |wanted: &dyn Fn(&Output<NoJob>) -> bool| node.said.iter().position(wanted);
-    let up = place(&|o| *o == Output::Observe(Event::RingUp)).unwrap();
+    let position = |wanted: &dyn Fn(&Output<NoJob>) -> bool| node.outputs.iter().position(wanted);
+    let up = position(&|o| *o == Output::Observe(Event::RingUp)).unwrap();
     let stored =
-        place(&|o| matches!(o, Output::Persist { name, .. } if name == "ringid_1")).unwrap();
-    let view = place(&|o| matches!(o, Output::Observe(Event::View { .. }))).unwrap();
+        position(&|o| matches!(o, Output::Persist { name, .. } if name == "ringid_1")).unwrap();
+    let view = position(&|o| matches!(o, Output::Observe(Event::View { .. }))).unwrap();
     let quorate =
         |o: &Output<NoJob>| matches!(o, Output::Observe(Event::Quorum { quorate: true, .. }));
-    let quorum = place(&quorate).unwrap();
-    let ready = place(&|o| *o == Output::Ready).unwrap();
+    let quorum = position(&quorate).unwrap();
+    let ready = position(&|o| *o == Output::Ready).unwrap();
     let order = [up, stored, view, quorum, ready];
-    assert!(order.is_sorted(), "{order:?}: {:?}", node.said);
-    assert_eq!(node.core.map.store.text("runtime.members.1.status"), Some("joined"));
+    assert!(order.is_sorted(), "{order:?}: {:?}", node.outputs);
+    assert_eq!(node.core.cmap.store().text("runtime.members.1.status"), Some("joined"));
 }
 
 #[test]
 fn a_contradiction_is_refused_at_the_start_with_its_reason() {
     let sctp = CONF.replace("transport: udpu", "interface {\n knet_transport: sctp\n }");
-    let why = Membership::new(Now::default(), setup(&sctp)).unwrap_err();
+    let why = Membership::new(Now::default(), setup(&sctp)).unwrap_err().to_string();
     assert!(why.contains("sctp"), "{why}");
 }
 
 #[test]
 fn the_map_says_who_may_connect() {
     let mut node = running();
-    node.core.map.set("uidgid.uid.100", services::cmap::Value::U8(1));
-    node.core.map.set("uidgid.config.uid.100", services::cmap::Value::U8(1));
-    node.core.map.store.delete("uidgid.uid.100").unwrap();
+    node.core.cmap.set("uidgid.uid.100", services::cmap::Value::U8(1));
+    node.core.cmap.set("uidgid.config.uid.100", services::cmap::Value::U8(1));
+    node.core.cmap.store_mut().delete("uidgid.uid.100").unwrap();
     node.run();
-    node.core.map.store.delete("uidgid.config.uid.100").unwrap();
+    node.core.cmap.store_mut().delete("uidgid.config.uid.100").unwrap();
     node.input(Input::Writable(Conn(9)));
-    let allowed = node.said.iter().filter_map(|output| match output {
+    let allowed = node.outputs.iter().filter_map(|output| match output {
         Output::Allow { who: Who::User(100), allowed } => Some(*allowed),
         _ => None,
     });
@@ -166,16 +168,16 @@ fn the_map_sets_how_long_a_shutdown_waits_for_a_silent_client() {
     const TRACK_START: i32 = 10;
     const BUSY: (i32, i32) = (9, 10);
     let mut node = running();
-    node.core.map.set("cfg.shutdown_timeout", services::cmap::Value::U32(1500));
-    let (silent, asker, peer) = (Conn(1 << 32), Conn(2 << 32), Credentials::default());
-    for (conn, request) in [(silent, TRACK_START), (asker, TRY_SHUTDOWN)] {
+    node.core.cmap.set("cfg.shutdown_timeout", services::cmap::Value::U32(1500));
+    let (silent, requester, peer) = (Conn(1 << 32), Conn(2 << 32), Credentials::default());
+    for (conn, request) in [(silent, TRACK_START), (requester, TRY_SHUTDOWN)] {
         node.input(Input::Accepted { conn, service: "cfg".into(), peer });
         node.request(conn, request, vec![0; 8]);
     }
     node.run();
-    assert_eq!(node.answers(asker), []);
+    assert_eq!(node.responses(requester), []);
     node.run();
-    assert_eq!(node.answers(asker), [BUSY]);
+    assert_eq!(node.responses(requester), [BUSY]);
 }
 
 const RELOAD: i32 = 7;
@@ -183,25 +185,25 @@ const RELOADED: i32 = 14;
 const OK: i32 = 1;
 const INVALID_PARAM: i32 = 7;
 
-fn reloaded(text: &str) -> (Node1, Vec<(i32, i32)>) {
+fn reloaded(text: &str) -> (TestNode, Vec<(i32, i32)>) {
     let mut node = running();
     let conn = Conn(1 << 32);
     let peer = Credentials::default();
     node.input(Input::Accepted { conn, service: "cfg".into(), peer });
     node.request(conn, RELOAD, Vec::new());
     node.run();
-    assert_eq!(node.said.iter().filter(|o| **o == Output::ReadConfig).count(), 1);
-    assert_eq!(node.answers(conn), [], "nobody answers before it is done");
+    assert_eq!(node.outputs.iter().filter(|o| **o == Output::ReadConfig).count(), 1);
+    assert_eq!(node.responses(conn), [], "the reply waits for the reload");
     node.input(Input::ConfigRead(Ok(reading(text).encode())));
-    let answers = node.answers(conn);
-    (node, answers)
+    let responses = node.responses(conn);
+    (node, responses)
 }
 
 #[test]
 fn a_reload_changes_the_map_and_the_ring() {
-    let (node, answers) = reloaded(&CONF.replace("version: 2", "version: 2\n token: 5000"));
-    assert_eq!(answers, [(RELOADED, OK)]);
-    let token = node.core.map.store.value("runtime.config.totem.token");
+    let (node, responses) = reloaded(&CONF.replace("version: 2", "version: 2\n token: 5000"));
+    assert_eq!(responses, [(RELOADED, OK)]);
+    let token = node.core.cmap.store().value("runtime.config.totem.token");
     assert_eq!(token, Some(&services::cmap::Value::U32(5000)));
     assert_eq!(node.core.pause_limit(), Some(Duration::from_millis(2500)));
 }
@@ -209,12 +211,12 @@ fn a_reload_changes_the_map_and_the_ring() {
 #[test]
 fn a_refused_reload_changes_nothing() {
     for text in [CONF.replace("nodeid: 1", "nodeid: 2"), CONF.replace("version: 2", "version: 3")] {
-        let (node, answers) = reloaded(&text);
-        assert_eq!(answers, [(RELOADED, INVALID_PARAM)], "{text}");
-        let token = node.core.map.store.value("runtime.config.totem.token");
+        let (node, responses) = reloaded(&text);
+        assert_eq!(responses, [(RELOADED, INVALID_PARAM)], "{text}");
+        let token = node.core.cmap.store().value("runtime.config.totem.token");
         assert_eq!(token, Some(&services::cmap::Value::U32(3000)));
         assert_eq!(
-            node.core.map.store.value("nodelist.node.0.nodeid"),
+            node.core.cmap.store().value("nodelist.node.0.nodeid"),
             Some(&services::cmap::Value::U32(1))
         );
         assert_eq!(node.core.config, running().core.config);
@@ -222,11 +224,14 @@ fn a_refused_reload_changes_nothing() {
 }
 
 /// A statistic as clients see it.
-fn shown(core: &Membership, now: Now, key: &str) -> Option<services::cmap::Value> {
-    services::cmap::stats::Stats::value(&Seen::of(&core.totem, &core.counts, None, now.mono), key)
+fn statistic(core: &Membership, now: Now, key: &str) -> Option<services::cmap::Value> {
+    services::cmap::stats::Stats::value(
+        &StatsView::new(&core.totem, &core.statistics, None, now.mono),
+        key,
+    )
 }
 
-/// A join of node 2 with this target, as it comes out of the envelope.
+/// A join of node 2 with this target, after the driver has decrypted it.
 fn join_for(target: u32) -> Input<NoJob> {
     let mut bytes = vec![0x70, 0xc0, 3, 3, 0, 2, 0, 0, 0];
     bytes.extend(target.to_le_bytes());
@@ -240,28 +245,28 @@ fn a_protected_datagram_for_another_node_is_counted_and_goes_no_further() {
     let mut core = Membership::new(now, setup(&text)).unwrap();
     for (target, misdirected) in [(1, 0), (0, 0), (2, 1), (257, 2)] {
         core.handle(now, join_for(target));
-        let shown = shown(&core, now, "stats.crypto.misdirected");
-        assert_eq!(shown, Some(services::cmap::Value::U64(misdirected)), "{target}");
+        let statistic = statistic(&core, now, "stats.crypto.misdirected");
+        assert_eq!(statistic, Some(services::cmap::Value::U64(misdirected)), "{target}");
     }
     core.handle(now, Input::Counters(vec![("crypto.own".into(), 5)]));
-    assert_eq!(shown(&core, now, "stats.crypto.own"), Some(services::cmap::Value::U64(5)));
+    assert_eq!(statistic(&core, now, "stats.crypto.own"), Some(services::cmap::Value::U64(5)));
 }
 
 #[test]
 fn in_the_clear_the_target_means_nothing() {
     let mut node = running();
     node.input(join_for(2));
-    assert_eq!(shown(&node.core, Now::default(), "stats.crypto.misdirected"), None);
+    assert_eq!(statistic(&node.core, Now::default(), "stats.crypto.misdirected"), None);
 }
 
 #[test]
 fn a_reload_that_touches_the_protection_needs_a_restart() {
-    let (node, answers) = reloaded(&CONF.replace("version: 2", "version: 2\n secauth: on"));
-    assert_eq!(answers, [(RELOADED, INVALID_PARAM)]);
-    let said = node.said.iter().any(
+    let (node, responses) = reloaded(&CONF.replace("version: 2", "version: 2\n secauth: on"));
+    assert_eq!(responses, [(RELOADED, INVALID_PARAM)]);
+    let is_logged = node.outputs.iter().any(
         |o| matches!(o, Output::Log { level: Level::Error, text, .. } if text.contains("restart needed")),
     );
-    assert!(said, "{:?}", node.said);
+    assert!(is_logged, "{:?}", node.outputs);
 }
 
 #[test]
@@ -275,9 +280,9 @@ fn the_ring_leaves_room_for_the_envelope() {
 fn stopping_leaves_in_good_order() {
     let mut node = running();
     node.input(Input::Stop);
-    let said = node.said.iter().filter(|output| !matches!(output, Output::Log { .. }));
-    let said: Vec<_> = said.collect();
-    let end = &said[said.len() - 2..];
+    let outputs = node.outputs.iter().filter(|output| !matches!(output, Output::Log { .. }));
+    let outputs: Vec<_> = outputs.collect();
+    let end = &outputs[outputs.len() - 2..];
     assert_eq!(end, [&Output::Observe(Event::Left), &Output::Exit { code: 0 }]);
 }
 
@@ -310,11 +315,11 @@ fn a_links_mtu_is_what_the_reference_shows() {
     let (status_of, own, version) = (9, 1_u32, 1_u32);
     let words = [own, 0, version, 0].map(u32::to_ne_bytes);
     node.request(conn, status_of, words.concat());
-    let body = node.said.iter().rev().find_map(|output| match output {
+    let body = node.outputs.iter().rev().find_map(|output| match output {
         Output::Frame { conn: to, frame } if *to == conn => Some(frame.body.clone()),
         _ => None,
     });
-    // Version, node, eight flags, and the first link's four, before its mtu.
+    // The MTU follows the version, the node ID, eight bytes of node flags and four of link flags.
     let mtu = body.and_then(|body| Some(u32::from_ne_bytes(body.get(20..24)?.try_into().ok()?)));
     assert_eq!(mtu, Some(1410));
 }

@@ -1,4 +1,4 @@
-//! The ring over knet: passes datagrams between totem and the links, and applies reloads to them.
+//! The knet transport: passes datagrams between totem and the links, and applies reloads to them.
 
 mod key_change;
 mod nozzle;
@@ -7,67 +7,87 @@ mod sockets;
 mod stats;
 mod status;
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
 use corosync_conf::Config;
-use corosync_conf::totem::Transport;
-use knet::{Channel, Knet, NodeId, Overhead, Rotation, Target, Traffic};
+use knet::{Channel, Knet, NodeId, Refusal, Target, Traffic};
 use sansio::cluster::Node;
-use sansio::edge::{Level, Link, Output};
+use sansio::edge::{ChildEvent, Link, Output};
 use sansio::{Mono, Now};
+use services::cfg::Cfg;
 use totem::To;
 
+pub(crate) use self::key_change::{KeyChange, KeyChangeAction};
+pub(crate) use self::nozzle::NOZZLE_LINK;
 use self::nozzle::NozzleDevice;
+use self::settings::node_id;
 use self::sockets::LinkSockets;
-pub(crate) use self::stats::KnetStats;
-use crate::{Membership, addressee};
+pub(crate) use self::stats::{KnetStats, LinkSnapshots};
+use crate::addressee;
+use crate::outbox::Outbox;
 
-/// The subsystem in the log.
-const PART: &str = "KNET";
 /// The type of totem's ordered messages, in their fourth byte.
 const ORDERED: u8 = 1;
 
-/// Everything that the daemon has only with knet.
 #[derive(Clone, Debug)]
-pub(crate) struct Kronosnet {
+pub(crate) struct KnetTransport {
     knet: Knet,
     sockets: LinkSockets,
-    rotation: Rotation,
-    /// The overhead of the old key, until it is retired.
-    old_overhead: Option<Overhead>,
+    key_change: KeyChange,
     nozzle: NozzleDevice,
 }
 
-impl Kronosnet {
-    /// `None` with another transport.
-    pub(crate) fn new(now: Now, config: &Config, seed: u64) -> Option<Self> {
-        (config.totem.transport == Transport::Knet).then(|| Self {
-            knet: Knet::new(now.mono, settings::of(config, None), seed),
+impl KnetTransport {
+    /// The sockets are bound by the first call of [`KnetTransport::configure`].
+    pub(crate) fn new(now: Now, config: &Config, seed: u64) -> Self {
+        Self {
+            knet: Knet::new(now.mono, settings::knet_config(config, None), seed),
             sockets: LinkSockets::default(),
-            rotation: Rotation::default(),
-            old_overhead: None,
+            key_change: KeyChange::default(),
             nozzle: NozzleDevice::default(),
-        })
+        }
+    }
+
+    /// Adapts the sockets, links, peers and nozzle device to the configuration.
+    pub(crate) fn configure(&mut self, now: Now, config: &Config, out: &mut Outbox) {
+        let settings = settings::knet_config(config, self.key_change.old_overhead());
+        let local_addresses = settings
+            .links
+            .iter()
+            .filter_map(|(number, link)| Some((*number, *link.addresses.get(&settings.node)?)));
+        out.extend(self.sockets.rebind(local_addresses.collect()).into_iter().map(Output::Network));
+        self.knet.reconfigure(now.mono, settings);
+        self.nozzle.configure(config.nozzle.as_ref(), out);
+    }
+
+    pub(crate) fn key_change(&mut self) -> &mut KeyChange {
+        &mut self.key_change
+    }
+
+    /// The frame size that totem should use now [KNET-14].
+    pub(crate) fn advised_message_len(&self) -> usize {
+        self.knet.advised_message_len()
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
-        self.knet.poll_timeout().into_iter().chain(self.rotation.deadline()).min()
+        self.knet.poll_timeout().into_iter().chain(self.key_change.deadline()).min()
+    }
+
+    /// Returns whether a timer of the links was due. Otherwise it was that of the key change.
+    pub(crate) fn handle_link_timeout(&mut self, now: Mono) -> bool {
+        let is_due = self.knet.poll_timeout().is_some_and(|due| due <= now);
+        if is_due {
+            self.knet.handle_timeout(now);
+        }
+        is_due
     }
 
     pub(crate) fn poll_output(&mut self) -> Option<knet::Output> {
         self.knet.poll_output()
     }
 
-    pub(crate) fn clear_stats(&mut self) {
-        self.knet.clear_stats();
-    }
-
-    pub(crate) fn send_on_all_links(&mut self, now: Now, to: Node, datagram: &[u8]) {
-        self.knet.send(now.mono, Target::Node(node_id(to)), Traffic::Direct, datagram);
-    }
-
-    /// Sends a datagram of the ring. Upstream's receivers drop a unicast that does not name them.
+    /// Sends a datagram of totem. Upstream's receivers drop a unicast that does not name them.
     pub(crate) fn send(&mut self, now: Now, to: To, datagram: &[u8]) {
         let is_ordered = datagram.get(3) == Some(&ORDERED);
         let traffic = if is_ordered { Traffic::Ordered } else { Traffic::Control };
@@ -80,78 +100,65 @@ impl Kronosnet {
             }
         }
     }
-}
 
-impl Membership {
-    /// Brings the sockets, links, peers and nozzle device in line with the configuration.
-    pub(crate) fn configure_knet(&mut self, now: Now) {
-        let Some(state) = &mut self.knet else { return };
-        let (config, before) = (settings::of(&self.config, state.old_overhead), stats::keys(state));
-        let own = config
-            .links
-            .iter()
-            .filter_map(|(number, link)| Some((*number, *link.addresses.get(&config.node)?)));
-        self.out.extend(state.sockets.rebind(own.collect()).into_iter().map(Output::Network));
-        state.knet.reconfigure(now.mono, config);
-        state.nozzle.configure(self.config.nozzle.as_ref(), &mut self.out);
-        self.totem.limit_message_len(state.knet.advised_message_len());
-        self.announce_link_stats(&before);
+    pub(crate) fn send_probe(&mut self, now: Now, to: Node, datagram: &[u8]) {
+        self.knet.send(now.mono, Target::Node(node_id(to)), Traffic::Direct, datagram);
     }
 
-    /// A datagram from the socket of a link, or a frame from the nozzle device.
-    pub(crate) fn knet_datagram(&mut self, now: Now, link: Link, from: IpAddr, bytes: Vec<u8>) {
-        let Some(state) = &mut self.knet else { return };
-        if link == nozzle::LINK {
-            if let Some(target) = nozzle::target_of(&bytes) {
-                state.knet.send(now.mono, target, Traffic::Nozzle, &bytes);
-            }
-            return;
-        }
-        let packet = Bytes::from(bytes);
-        let number = state.sockets.link_of(link, from, state.knet.config());
-        let received = state.knet.receive(now.mono, (number, from), &packet);
-        self.totem.limit_message_len(state.knet.advised_message_len());
-        match received {
-            Ok(None) => {}
-            Ok(Some(delivery)) if delivery.channel == Channel::Nozzle => {
-                state.nozzle.deliver(&delivery.message, &mut self.out);
-            }
-            Ok(Some(delivery)) if addressee::is_for(&delivery.message, self.me) => {
-                self.ring_datagram(now, from, delivery.message);
-            }
-            Ok(Some(_)) => self.counts.misdirected(),
-            Err(refusal) => self.warn_of_refused_packet(now, from, refusal, &packet),
+    /// Sends an Ethernet frame from the nozzle device.
+    pub(crate) fn send_nozzle_frame(&mut self, now: Now, frame: &[u8]) {
+        if let Some(target) = nozzle::target_of(frame) {
+            self.knet.send(now.mono, target, Traffic::Nozzle, frame);
         }
     }
 
-    pub(crate) fn knet_timeout(&mut self, now: Now) {
-        let Some(state) = &mut self.knet else { return };
-        if state.knet.poll_timeout().is_some_and(|due| due <= now.mono) {
-            state.knet.handle_timeout(now.mono);
-            self.totem.limit_message_len(state.knet.advised_message_len());
-        }
-        self.advance_rotation(now);
+    /// Hands a packet that knet has built to the socket of its link.
+    pub(crate) fn transmit(&self, link: u8, to: SocketAddr, bytes: Vec<u8>, out: &mut Outbox) {
+        out.extend(self.sockets.socket_of(link).map(|link| Output::Send { link, to, bytes }));
     }
 
-    pub(crate) fn knet_wants(&mut self, now: Now, output: knet::Output) {
-        match output {
-            knet::Output::Send { link, to, bytes } => {
-                let socket = self.knet.as_ref().and_then(|state| state.sockets.socket_of(link));
-                self.out.extend(socket.map(|link| Output::Send { link, to, bytes }));
+    /// Handles a packet from a socket. Returns the datagram for totem that it completes, if any.
+    pub(crate) fn receive(
+        &mut self,
+        now: Now,
+        socket: Link,
+        from: IpAddr,
+        packet: &Bytes,
+        out: &mut Outbox,
+    ) -> Result<Option<Bytes>, Refusal> {
+        let link = self.sockets.link_of(socket, from, self.knet.config());
+        match self.knet.receive(now.mono, (link, from), packet)? {
+            Some(delivery) if delivery.channel == Channel::Nozzle => {
+                self.nozzle.deliver(&delivery.message, out);
+                Ok(None)
             }
-            knet::Output::Log { level, text } => self.log_knet(level, text),
-            knet::Output::StatusChanged => self.tell_link_status(),
-            knet::Output::Reachable(node) => self.totem.announce_to(now, Node(node.into())),
-            knet::Output::Resend => self.totem.retransmit_now(now),
+            delivery => Ok(delivery.map(|delivery| delivery.message)),
         }
     }
 
-    fn log_knet(&mut self, level: Level, text: impl Into<String>) {
-        self.log(PART, level, text);
+    pub(crate) fn on_nozzle_script_exit(&mut self, event: &ChildEvent, out: &mut Outbox) {
+        self.nozzle.on_script_exit(event, out);
     }
-}
 
-/// The configuration has refused larger IDs. 0 is no node.
-fn node_id(node: Node) -> NodeId {
-    NodeId::try_from(node.0).unwrap_or(0)
+    /// The numbers of the links on which a node answers.
+    pub(crate) fn working_links(&self, node: Node) -> Vec<u8> {
+        let links = NodeId::try_from(node.0).into_iter().flat_map(|id| self.knet.links(id));
+        links.filter(|link| link.is_connected).map(|link| link.number).collect()
+    }
+
+    pub(crate) fn publish_status(&self, config: &Config, cfg: &mut Cfg) {
+        status::publish(&self.knet, self.sockets.addresses(), config, cfg);
+    }
+
+    pub(crate) fn stats(&self) -> KnetStats {
+        KnetStats::of(&self.knet)
+    }
+
+    pub(crate) fn link_snapshots(&self) -> LinkSnapshots {
+        LinkSnapshots::of(&self.knet)
+    }
+
+    pub(crate) fn clear_stats(&mut self) {
+        self.knet.clear_stats();
+    }
 }

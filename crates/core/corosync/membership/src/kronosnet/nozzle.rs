@@ -5,25 +5,20 @@ use std::net::SocketAddr;
 
 use corosync_conf::nozzle::Nozzle;
 use knet::Target;
-use sansio::NoJob;
-use sansio::edge::{Care, Child, ChildEvent, Level, Link, NetworkOrder, Output, Spawn, Tap};
+use sansio::edge::{Care, ChildEvent, Level, Link, NetworkOrder, Output, Spawn, Tap};
 
-use crate::Membership;
-use crate::plugin::{PATH, failure};
+use crate::child::{NOZZLE_SCRIPT, PATH, describe_failure};
+use crate::outbox::Outbox;
 
-/// The driver's link for the device, after the eight of knet.
-pub(super) const LINK: Link = Link(8);
-/// The plugin has the children 1 and 2.
-const SCRIPT: Child = Child(3);
+/// The driver's socket number for the device, which follows those of knet's eight links.
+pub(crate) const NOZZLE_LINK: Link = Link(8);
 const SCRIPT_DIRECTORY: &str = "/etc/corosync/updown.d";
 const SCRIPT_TIMEOUT_MS: u64 = 30_000;
-
-type Outputs = VecDeque<Output<NoJob>>;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct NozzleDevice {
     configured: Option<Nozzle>,
-    /// What remains to be done, in order.
+    /// The remaining steps. Each waits for the script before it to exit.
     steps: VecDeque<Step>,
     /// The path of the script that is running.
     running: Option<String>,
@@ -31,47 +26,60 @@ pub(super) struct NozzleDevice {
 
 #[derive(Clone, Debug)]
 enum Step {
-    Order(NetworkOrder),
+    Network(NetworkOrder),
     Script(String),
 }
 
 impl NozzleDevice {
-    pub(super) fn configure(&mut self, wanted: Option<&Nozzle>, out: &mut Outputs) {
-        if self.configured.as_ref() == wanted {
+    /// If the section has changed, removes the old device and creates the new one.
+    pub(super) fn configure(&mut self, nozzle: Option<&Nozzle>, out: &mut Outbox) {
+        if self.configured.as_ref() == nozzle {
             return;
         }
         let script = |stage, name| Step::Script(format!("{SCRIPT_DIRECTORY}/{stage}.d/{name}"));
         if let Some(Nozzle { name, .. }) = &self.configured {
-            let remove = Step::Order(NetworkOrder::RemoveTap);
+            let remove = Step::Network(NetworkOrder::RemoveTap);
             self.steps.extend([script("down", name), remove, script("post-down", name)]);
         }
-        if let Some(Nozzle { name, mac, address, prefix_len }) = wanted {
+        if let Some(Nozzle { name, mac, address, prefix_len }) = nozzle {
             let tap =
                 Tap { name: name.clone(), mac: *mac, address: *address, prefix_len: *prefix_len };
-            self.steps.push_back(Step::Order(NetworkOrder::CreateTap(LINK, tap)));
-            let raise = Step::Order(NetworkOrder::RaiseTap);
+            self.steps.push_back(Step::Network(NetworkOrder::CreateTap(NOZZLE_LINK, tap)));
+            let raise = Step::Network(NetworkOrder::RaiseTap);
             self.steps.extend([script("pre-up", name), raise, script("up", name)]);
         }
-        self.configured = wanted.cloned();
-        self.proceed(out);
+        self.configured = nozzle.cloned();
+        self.run_steps(out);
     }
 
-    pub(super) fn deliver(&self, frame: &[u8], out: &mut Outputs) {
+    /// Writes a frame from another node to the device.
+    pub(super) fn deliver(&self, frame: &[u8], out: &mut Outbox) {
         if self.configured.is_some() {
             let to = SocketAddr::from(([0; 4], 0));
-            out.push_back(Output::Send { link: LINK, to, bytes: frame.to_vec() });
+            out.push(Output::Send { link: NOZZLE_LINK, to, bytes: frame.to_vec() });
         }
     }
 
-    fn proceed(&mut self, out: &mut Outputs) {
+    /// The scripts are optional, so a missing one is not logged.
+    pub(super) fn on_script_exit(&mut self, event: &ChildEvent, out: &mut Outbox) {
+        let script = self.running.take().unwrap_or_default();
+        self.run_steps(out);
+        let is_missing = matches!(event, ChildEvent::SpawnFailed { found: false, .. });
+        if let Some(failure) = describe_failure(event).filter(|_| !is_missing) {
+            let text = format!("The nozzle script {script} failed: {failure}");
+            out.log("KNET", Level::Warning, text);
+        }
+    }
+
+    fn run_steps(&mut self, out: &mut Outbox) {
         while self.running.is_none() {
             match self.steps.pop_front() {
                 None => return,
-                Some(Step::Order(order)) => out.push_back(Output::Network(order)),
+                Some(Step::Network(command)) => out.push(Output::Network(command)),
                 Some(Step::Script(program)) => {
                     self.running = Some(program.clone());
-                    out.push_back(Output::Spawn(Spawn {
-                        child: SCRIPT,
+                    out.push(Output::Spawn(Spawn {
+                        child: NOZZLE_SCRIPT,
                         program,
                         args: Vec::new(),
                         env: vec![("PATH".to_owned(), PATH.to_owned())],
@@ -83,20 +91,6 @@ impl NozzleDevice {
                 }
             }
         }
-    }
-}
-
-impl Membership {
-    /// Returns whether the child was a script of the nozzle device. A missing one is no failure.
-    pub(crate) fn nozzle_script_ended(&mut self, child: Child, event: &ChildEvent) -> bool {
-        let Some(state) = self.knet.as_mut().filter(|_| child == SCRIPT) else { return false };
-        let script = state.nozzle.running.take().unwrap_or_default();
-        state.nozzle.proceed(&mut self.out);
-        let is_missing = matches!(event, ChildEvent::SpawnFailed { found: false, .. });
-        if let Some(why) = failure(event).filter(|_| !is_missing) {
-            self.log_knet(Level::Warning, format!("The nozzle script {script} failed: {why}"));
-        }
-        true
     }
 }
 

@@ -17,7 +17,7 @@ impl LinkSockets {
         &self.addresses
     }
 
-    /// Takes the links of a new configuration, and returns the orders that adapt the sockets.
+    /// Takes the links of a new configuration, and returns the commands that adapt the sockets.
     pub(super) fn rebind(&mut self, addresses: BTreeMap<u8, SocketAddr>) -> Vec<NetworkOrder> {
         let old = self.sockets();
         self.addresses = addresses;
@@ -50,7 +50,7 @@ impl LinkSockets {
 
     /// The links that have the same local address as this one, including itself.
     fn sharing(&self, number: u8) -> impl Iterator<Item = u8> + '_ {
-        let own = self.addresses.get(&number);
-        self.addresses.iter().filter(move |(_, address)| Some(*address) == own).map(|(n, _)| *n)
+        let local = self.addresses.get(&number);
+        self.addresses.iter().filter(move |(_, address)| Some(*address) == local).map(|(n, _)| *n)
     }
 }

@@ -1,229 +1,184 @@
 //! [CONF-22] This node's part in the vote on a reload.
+//!
+//! Requests and ballots are agreed messages, so all members see them in the same order, number the
+//! rounds alike, and reach the same outcome.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use corosync_conf::Config;
-use corosync_conf::link::Link;
-use corosync_conf::reload::{Change, Plan};
-use corosync_proto::{Group, Guarantee, Status};
-use sansio::Now;
+use corosync_proto::Status;
+use sansio::Mono;
 use sansio::cluster::Node;
 use sansio::edge::{Conn, Level};
-use services::cfg::ballot::{Answer, Ballot, Objection, Outcome, Proposal, Round};
+use services::cfg::ballot::{Answer, Ballot, Objection, Outcome, Round};
 use services::cmap::Value;
+use services::cmap::sync::Message;
 
-use super::Request;
-use crate::{Membership, Timer};
+use super::conclusion::{Conclusion, VoteFailure};
+use super::prepare::{ReadResult, ReloadFailure};
+use crate::outbox::Outbox;
+use crate::timer::{Timer, Timers};
 
-/// In the cmap service's synchronization message: the sender takes part in votes.
+/// The item in cmap's version message by which a member announces that it votes.
 const VOTER_ITEM: &str = "systole.votes_on_reload";
 /// Longer than a member waits for its name server.
-const TIMEOUT: Duration = Duration::from_secs(30);
-const CLUSTER_SECTIONS: [&str; 3] = ["totem.", "nodelist.", "quorum."];
+const VOTE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The members of the current ring, and those of them that vote.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Electorate {
+#[derive(Clone, Debug)]
+pub(super) struct ReloadVote {
+    me: Node,
+    /// False only when a recording of an earlier release is replayed.
+    is_voter: bool,
+    /// The members of the installed ring.
     members: BTreeSet<Node>,
+    /// The members that have announced in this ring that they vote.
     voters: BTreeSet<Node>,
-    /// The latest reload.
+    /// The ring's sequence number, and the number of the latest vote in that ring.
     round: Round,
+    open: Option<OpenVote>,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Vote {
-    askers: Vec<Conn>,
+struct OpenVote {
+    /// The local clients that wait for the result.
+    clients: Vec<Conn>,
     answers: BTreeMap<Node, Answer>,
-    /// The files that this node has voted with.
-    read: Option<Result<Vec<u8>, String>>,
+    /// The files that this node has voted on. `None` until it has cast its ballot.
+    files: Option<ReadResult>,
 }
 
-impl Vote {
-    pub(super) fn is_cast(&self) -> bool {
-        self.read.is_some()
-    }
-}
-
-impl Membership {
-    /// A member has asked all members to reload.
-    pub(crate) fn on_cluster_reload(&mut self, now: Now, asker: Option<Conn>) {
-        let Electorate { members, voters, round } = &mut self.reloads.electorate;
-        if members.len() < 2 || !members.is_subset(voters) {
-            return self.reload(asker);
-        }
-        round.1 = round.1.wrapping_add(1);
-        let request = Request { round: Some(*round), ..Request::default() };
-        let mut askers = self.reloads.vote.take().unwrap_or_default().askers;
-        askers.extend(asker);
-        self.reloads.vote = Some(Vote { askers, ..Vote::default() });
-        self.timers.arm(Timer::ReloadVote, now.mono + TIMEOUT);
-        self.request_files(request);
+impl ReloadVote {
+    pub(super) fn new(me: Node, is_voter: bool) -> Self {
+        let (members, voters) = (BTreeSet::new(), BTreeSet::new());
+        Self { me, is_voter, members, voters, round: Round::default(), open: None }
     }
 
-    pub(crate) fn announce_voter(&self, message: &mut services::cmap::sync::Message) {
-        if self.reloads.is_voter {
+    pub(super) fn open_round(&self) -> Option<Round> {
+        self.open.is_some().then_some(self.round)
+    }
+
+    /// Whether this node has cast its ballot in the open vote.
+    pub(super) fn has_voted(&self) -> bool {
+        self.open.as_ref().is_some_and(|vote| vote.files.is_some())
+    }
+
+    pub(super) fn announce(&self, message: &mut Message) {
+        if self.is_voter {
             message.items.push((VOTER_ITEM.to_owned(), Some(Value::U8(1))));
         }
     }
 
-    pub(crate) fn note_voter(&mut self, from: Node, message: &services::cmap::sync::Message) {
+    pub(super) fn on_announcement(&mut self, from: Node, message: &Message) {
         if message.items.iter().any(|(key, _)| key == VOTER_ITEM) {
-            self.reloads.electorate.voters.insert(from);
+            self.voters.insert(from);
         }
     }
 
-    pub(crate) fn renew_electorate(&mut self, now: Now, seq: u64, members: &BTreeSet<Node>) {
-        self.reloads.electorate =
-            Electorate { members: members.clone(), voters: BTreeSet::new(), round: (seq, 0) };
-        self.end_vote(now, Outcome::cancelled(Objection::NewMembership));
+    pub(super) fn on_new_ring(
+        &mut self,
+        ring_seq: u64,
+        members: &BTreeSet<Node>,
+        timers: &mut Timers,
+    ) -> Option<Conclusion> {
+        self.members.clone_from(members);
+        self.voters.clear();
+        self.round = (ring_seq, 0);
+        self.close(Outcome::cancelled(Objection::NewMembership), timers)
     }
 
-    pub(super) fn is_voting_in(&self, round: Option<Round>) -> bool {
-        self.reloads.vote.is_some() && round == Some(self.reloads.electorate.round)
+    /// Begins a round, unless the node is alone or a member does not vote. The new round replaces an
+    /// open one, and its result also answers the clients of that one.
+    pub(super) fn open(
+        &mut self,
+        now: Mono,
+        client: Option<Conn>,
+        timers: &mut Timers,
+    ) -> Option<Round> {
+        if self.members.len() < 2 || !self.members.is_subset(&self.voters) {
+            return None;
+        }
+        self.round.1 = self.round.1.wrapping_add(1);
+        let mut clients = self.open.take().unwrap_or_default().clients;
+        clients.extend(client);
+        self.open = Some(OpenVote { clients, ..OpenVote::default() });
+        timers.arm(Timer::ReloadVote, now + VOTE_TIMEOUT);
+        Some(self.round)
     }
 
-    pub(super) fn cast(&mut self, now: Now, askers: Vec<Conn>, read: Result<Vec<u8>, String>) {
-        let has_asked = !askers.is_empty()
-            || self.reloads.vote.as_ref().is_some_and(|it| !it.askers.is_empty());
-        let answer = match self.prepare(read.clone()) {
-            Ok(it) => match self.stranded_by(&it.config) {
-                Some(Node(id)) => Answer::Refused(format!(
-                    "they remove the only working link to node {id}. Repair another link first"
-                )),
-                None => {
-                    let proposal = proposal(&self.config, &it.config, &it.plan, it.key_fingerprint);
-                    Answer::Ready(Proposal { has_asked, ..proposal })
-                }
-            },
-            Err(why) => Answer::Refused(why),
-        };
-        if let Some(vote) = &mut self.reloads.vote {
-            vote.askers.extend(askers);
+    /// Records the files that this node votes on, and returns the message with its ballot. `clients`
+    /// are further clients that wait for the result.
+    pub(super) fn cast(
+        &mut self,
+        mut answer: Answer,
+        files: ReadResult,
+        clients: Vec<Conn>,
+    ) -> Vec<u8> {
+        debug_assert!(self.open.is_some(), "a ballot belongs to an open vote");
+        if let Some(vote) = &mut self.open {
+            vote.clients.extend(clients);
+            if let Answer::Ready(proposal) = &mut answer {
+                proposal.has_asked = !vote.clients.is_empty();
+            }
             // Files that this node has refused are not applied, whatever the others do.
-            vote.read =
-                Some(if let Answer::Refused(why) = &answer { Err(why.clone()) } else { read });
+            vote.files = Some(match &answer {
+                Answer::Refused(reason) => Err(ReloadFailure::RefusedInVote(reason.clone())),
+                _ => files,
+            });
         }
-        self.send_ballot(now, answer);
+        self.ballot_message(answer)
     }
 
-    /// A listed member to which a configuration that adds no link leaves no working one.
-    fn stranded_by(&self, new: &Config) -> Option<Node> {
-        let has = |config: &Config, number: u8| config.links.iter().any(|it| it.number == number);
-        let knet = self
-            .knet
-            .as_ref()
-            .filter(|_| new.links.iter().all(|it| has(&self.config, it.number)))?;
-        let mut listed = new.nodes.iter().map(|entry| entry.node);
-        listed.find(|node| {
-            let working = knet.working_links(*node);
-            !working.is_empty() && !working.iter().any(|number| has(new, *number))
-        })
+    /// The timeout is sent as a ballot too, so that all members end the vote at the same message.
+    pub(super) fn on_timeout(&self) -> Vec<u8> {
+        debug_assert!(self.open.is_some(), "the timer runs only during a vote");
+        self.ballot_message(Answer::TimedOut)
     }
 
-    pub(crate) fn on_vote_timeout(&mut self, now: Now) {
-        self.send_ballot(now, Answer::TimedOut);
-    }
-
-    fn send_ballot(&mut self, now: Now, answer: Answer) {
-        let ballot = Ballot { round: self.reloads.electorate.round, answer };
-        let message = services::cfg::Message::Ballot(ballot.encode()).encode(self.me);
-        self.submit(now, Group::Services, Guarantee::Agreed, message);
-    }
-
-    pub(crate) fn on_ballot(&mut self, now: Now, from: Node, bytes: &[u8]) {
-        let Ballot { round, answer } = match Ballot::decode(bytes) {
+    pub(super) fn on_ballot(
+        &mut self,
+        from: Node,
+        ballot: &[u8],
+        timers: &mut Timers,
+        out: &mut Outbox,
+    ) -> Option<Conclusion> {
+        let Ballot { round, answer } = match Ballot::decode(ballot) {
             Ok(ballot) => ballot,
-            Err(why) => {
-                let text = format!("Dropping a vote on a reload from node {}: {why}", from.0);
-                return self.log("CFG", Level::Warning, text);
+            Err(error) => {
+                let text = format!("Dropping a vote on a reload from node {}: {error}", from.0);
+                out.log("CFG", Level::Warning, text);
+                return None;
             }
         };
-        let Electorate { members, round: current, .. } = &self.reloads.electorate;
-        let Some(vote) = self.reloads.vote.as_mut().filter(|_| round == *current) else { return };
+        let vote = self.open.as_mut().filter(|_| round == self.round)?;
         let outcome = if answer == Answer::TimedOut {
-            let silent = members.iter().copied().filter(|it| !vote.answers.contains_key(it));
-            Some(Outcome::cancelled(Objection::Silent(silent.collect())))
+            let silent = self.members.iter().copied().filter(|it| !vote.answers.contains_key(it));
+            Outcome::cancelled(Objection::Silent(silent.collect()))
         } else {
             vote.answers.insert(from, answer);
-            Outcome::of(members, &vote.answers)
+            Outcome::of(&self.members, &vote.answers)?
         };
-        if let Some(outcome) = outcome {
-            self.end_vote(now, outcome);
-        }
+        self.close(outcome, timers)
     }
 
-    fn end_vote(&mut self, now: Now, Outcome { is_applied, objection }: Outcome) {
-        let Some(Vote { askers, read, .. }) = self.reloads.vote.take() else { return };
-        self.timers.disarm(Timer::ReloadVote);
+    fn close(&mut self, outcome: Outcome, timers: &mut Timers) -> Option<Conclusion> {
+        let OpenVote { clients, files, .. } = self.open.take()?;
+        timers.disarm(Timer::ReloadVote);
+        let Outcome { is_applied, objection } = outcome;
         let failure = objection.map(|objection| {
             let status = match objection {
                 Objection::Refused(..) => Status::InvalidParam,
                 Objection::Silent(_) => Status::Timeout,
-                // The files may still be on their way.
+                // The files may still be being copied to the nodes.
                 _ => Status::TryAgain,
             };
             let extent = if is_applied { "Not all nodes have" } else { "No node has" };
-            (status, format!("{extent} reloaded, because {objection}"))
+            VoteFailure { status, text: format!("{extent} reloaded, because {objection}") }
         });
-        self.conclude_reload(now, askers, read.filter(|_| is_applied), failure);
-        self.read_next(now);
+        Some(Conclusion::of_vote(clients, files.filter(|_| is_applied), failure))
     }
-}
 
-fn proposal(old: &Config, new: &Config, plan: &Plan, key_fingerprint: u64) -> Proposal {
-    let topology = |config: &Config| {
-        let links = config.links.iter().fold(0, |bits, link| bits | 1 << (link.number % 8));
-        (BTreeSet::from_iter(config.nodes.iter().map(|entry| entry.node)), links)
-    };
-    let is_of_cluster = |(Change::Delete(key) | Change::Set(key, _)): &Change| {
-        CLUSTER_SECTIONS.iter().any(|section| key.starts_with(section))
-    };
-    let (nodes, links) = topology(new);
-    let algorithms = &new.totem.protection;
-    Proposal {
-        changes_cluster: plan.changes_protection || plan.changes.iter().any(is_of_cluster),
-        changes_topology: topology(old) != topology(new),
-        changes_protection: plan.changes_protection,
-        nodes,
-        links,
-        protection: key_fingerprint ^ ((algorithms.cipher as u64) << 8 | algorithms.hash as u64),
-        settings: [addresses, votes, token_timeouts]
-            .map(|of| (of(old) != of(new), fingerprint(&of(new)))),
-        has_asked: false,
+    fn ballot_message(&self, answer: Answer) -> Vec<u8> {
+        let ballot = Ballot { round: self.round, answer };
+        services::cfg::Message::Ballot(ballot.encode()).encode(self.me)
     }
-}
-
-fn addresses(config: &Config) -> BTreeSet<String> {
-    let of = |link: &Link| {
-        let number = link.number;
-        Vec::from_iter(
-            link.members.iter().map(|it| format!("{number} {} {}", it.node.0, it.address)),
-        )
-    };
-    config.links.iter().flat_map(of).collect()
-}
-
-fn votes(config: &Config) -> BTreeSet<String> {
-    let unusual = config.nodes.iter().filter(|entry| entry.votes != 1);
-    let mut votes = numbers(config, &["quorum.expected_votes", "quorum.two_node"]);
-    votes.extend(unusual.map(|entry| format!("{} {}", entry.node.0, entry.votes)));
-    votes
-}
-
-fn token_timeouts(config: &Config) -> BTreeSet<String> {
-    numbers(config, &["totem.token", "totem.token_coefficient", "totem.consensus"])
-}
-
-fn numbers(config: &Config, keys: &[&str]) -> BTreeSet<String> {
-    let number = |key: &str| config.keys.u32(key).or(config.keys.u8(key).map(u32::from));
-    keys.iter().filter_map(|key| Some(format!("{key} {}", number(key)?))).collect()
-}
-
-/// FNV-1a, which must stay the same in all versions.
-fn fingerprint(lines: &BTreeSet<String>) -> u64 {
-    let bytes = lines.iter().flat_map(|line| line.bytes().chain([b'\n']));
-    bytes.fold(0xcbf2_9ce4_8422_2325, |sum, byte| {
-        (sum ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
-    })
 }

@@ -6,23 +6,24 @@ use super::*;
 
 const FENCER: Conn = Conn(7);
 
-fn start(conf: &str) -> Node1 {
-    let mut node = Node1::of(setup(&conf.replace("version: 2", "version: 2\n fast_failover: yes")));
+fn start(conf: &str) -> TestNode {
+    let mut node =
+        TestNode::of(setup(&conf.replace("version: 2", "version: 2\n fast_failover: yes")));
     node.run();
     let peer = Credentials { pid: 7, uid: 0, gid: 0 };
     node.input(Input::Accepted { conn: FENCER, service: "cmap".into(), peer });
     node
 }
 
-fn set_permit(node: &mut Node1, value: u8) {
+fn set_permit(node: &mut TestNode, value: u8) {
     let key =
         Layout::request(296).count(16, FENCING_PERMIT_KEY.len()).text(24, 256, FENCING_PERMIT_KEY);
     node.request(FENCER, 0, key.u64(280, 1).u8(288, 2).then(&[value]).finish());
 }
 
-fn status(node: &mut Node1) -> &str {
+fn status(node: &mut TestNode) -> &str {
     node.run();
-    node.core.map.store.text("runtime.fast_failover.status").unwrap_or("unset")
+    node.core.cmap.store().text("runtime.fast_failover.status").unwrap_or("unset")
 }
 
 #[test]

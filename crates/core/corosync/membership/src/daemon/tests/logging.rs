@@ -7,12 +7,12 @@ fn two_nodes() -> String {
     CONF.replace("nodelist {\n", second)
 }
 
-impl Node1 {
+impl TestNode {
     /// The warnings that one input causes.
     fn warnings_after(&mut self, input: Input<NoJob>) -> Vec<String> {
-        self.said.clear();
+        self.outputs.clear();
         self.input(input);
-        let warnings = self.said.iter().filter_map(|output| match output {
+        let warnings = self.outputs.iter().filter_map(|output| match output {
             Output::Log { level: Level::Warning, text, .. } => Some(text.clone()),
             _ => None,
         });
@@ -28,7 +28,7 @@ fn datagram(host: u8, start: &[u8], len: usize) -> Input<NoJob> {
 
 #[test]
 fn foreign_datagrams_are_logged_with_their_sender_once_a_minute() {
-    let mut node = Node1::of(setup(&two_nodes()));
+    let mut node = TestNode::of(setup(&two_nodes()));
     let cases: [(u8, &[u8], usize, &str); 9] = [
         (2, &[1, 0x82], 64, "unencrypted Kronosnet"),
         (2, &[0xfe, 0xfe], 64, "Corosync 2.3+"),
@@ -41,10 +41,10 @@ fn foreign_datagrams_are_logged_with_their_sender_once_a_minute() {
         (9, &[0x70, 0xc0, 3], 64, "address that is not in the nodelist"),
     ];
     for _minute in 0..2 {
-        for (host, start, len, words) in cases {
+        for (host, start, len, phrase) in cases {
             let warnings = node.warnings_after(datagram(host, start, len));
-            let [warning] = warnings.as_slice() else { panic!("{words}: {warnings:?}") };
-            assert!(warning.contains(words), "{warning}");
+            let [warning] = warnings.as_slice() else { panic!("{phrase}: {warnings:?}") };
+            assert!(warning.contains(phrase), "{warning}");
             assert!(warning.contains(&format!("from 10.0.0.{host} ")), "{warning}");
             assert_eq!(node.warnings_after(datagram(host, start, len)), [""; 0]);
         }
@@ -56,7 +56,7 @@ fn foreign_datagrams_are_logged_with_their_sender_once_a_minute() {
 
 #[test]
 fn many_unlisted_senders_neither_flood_the_log_nor_hide_a_peer() {
-    let mut node = Node1::of(setup(&two_nodes()));
+    let mut node = TestNode::of(setup(&two_nodes()));
     let lines: usize =
         (3..=255).map(|host| node.warnings_after(datagram(host, &[], 64)).len()).sum();
     assert_eq!(lines, 16);
@@ -89,12 +89,12 @@ fn the_notification_of_a_new_connection_carries_the_process_name() {
     track.resize(264, 0);
     track.extend([PREFIX_ADD_DELETE, 0].map(i64::to_le_bytes).concat());
     node.request(tracker, TRACK_ADD, track);
-    assert!(node.answers(tracker).iter().all(|(_, status)| *status == OK));
+    assert!(node.responses(tracker).iter().all(|(_, status)| *status == OK));
 
     node.input(Input::Accepted { conn, service: "cpg".into(), peer });
     node.input(Input::Named { conn, process: "crm_mon".into() });
     let has = |body: &[u8], part: &[u8]| body.windows(part.len()).any(|window| window == part);
-    let named = node.said.iter().filter_map(|output| match output {
+    let named = node.outputs.iter().filter_map(|output| match output {
         Output::Frame { frame, .. } if has(&frame.body, b".procname") => {
             Some(has(&frame.body, b"crm_mon\0"))
         }
@@ -117,7 +117,7 @@ fn a_recording_hides_the_key_in_any_encoding() {
 
 #[test]
 fn the_join_of_a_leaving_node_is_not_taken_for_an_unlisted_one() {
-    let mut node = Node1::of(setup(&two_nodes()));
+    let mut node = TestNode::of(setup(&two_nodes()));
     let warnings = node.warnings_after(datagram(2, &[0x70, 0xc0, 3, 3, 0, 0], 64));
     assert!(!warnings.concat().contains("not in the nodelist"), "{warnings:?}");
 }

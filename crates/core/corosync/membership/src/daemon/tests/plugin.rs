@@ -1,4 +1,4 @@
-//! Pacemaker as the plugin of 1.x.
+//! Starting and stopping Pacemaker for a 1.x file that loads its plugin.
 
 use corosync_conf::host::ServiceManager;
 use sansio::edge::{Child, ChildEvent, Said, Spawn};
@@ -9,18 +9,18 @@ const LEGACY: &str = "totem {\n version: 2\n secauth: off\n interface {\n  ringn
     bindnetaddr: 10.0.0.0\n  mcastaddr: 226.94.1.1\n }\n}\n\
     service {\n name: pacemaker\n ver: 0\n}\n";
 
-fn started(text: &str, manager: Option<&str>) -> Node1 {
+fn started(text: &str, manager: Option<&str>) -> TestNode {
     let mut setup = setup(text);
     let manager = manager.map(|program| ServiceManager { program: program.into() });
     setup.reading.host.service_manager = manager;
-    let mut node = Node1::of(setup);
+    let mut node = TestNode::of(setup);
     (0..5).for_each(|_| node.run());
     node
 }
 
-impl Node1 {
+impl TestNode {
     fn spawned(&self) -> Vec<&Spawn> {
-        let spawned = self.said.iter().filter_map(|output| match output {
+        let spawned = self.outputs.iter().filter_map(|output| match output {
             Output::Spawn(spawn) => Some(spawn),
             _ => None,
         });
@@ -28,15 +28,15 @@ impl Node1 {
     }
 
     fn logged(&self, part: &str) -> bool {
-        self.said.iter().any(|o| matches!(o, Output::Log { text, .. } if text.contains(part)))
+        self.outputs.iter().any(|o| matches!(o, Output::Log { text, .. } if text.contains(part)))
     }
 
     fn has_left(&self) -> bool {
-        self.said.iter().any(|o| matches!(o, Output::Exit { code: 0 }))
+        self.outputs.iter().any(|o| matches!(o, Output::Exit { code: 0 }))
     }
 
-    /// A daemon of Pacemaker joins its group.
-    fn pacemaker_comes(&mut self) {
+    /// Pacemaker's controller connects and joins its process group.
+    fn connect_pacemaker(&mut self) {
         let conn = Conn(9);
         self.input(Input::Accepted { conn, service: "cpg".into(), peer: Credentials::default() });
         let mut body = [5u64.to_le_bytes(), *b"crmd\0\0\0\0"].concat();
@@ -48,7 +48,7 @@ impl Node1 {
     }
 }
 
-/// Votes for those who act are missing here; Pacemaker is started all the same.
+/// The node is not quorate here, and Pacemaker is started anyway.
 #[test]
 fn version_0_starts_it_when_the_ring_has_formed() {
     let node = started(LEGACY, Some("/usr/bin/systemctl"));
@@ -68,7 +68,7 @@ fn version_0_starts_it_when_the_ring_has_formed() {
 fn version_1_and_other_files_start_nothing() {
     for text in [LEGACY.replace("ver: 0", "ver: 1").as_str(), CONF] {
         let mut node = started(text, Some("/usr/bin/systemctl"));
-        node.pacemaker_comes();
+        node.connect_pacemaker();
         node.input(Input::Stop);
         node.run();
         assert_eq!(node.spawned(), Vec::<&Spawn>::new());
@@ -95,7 +95,7 @@ fn what_fails_is_said() {
 #[test]
 fn a_stop_stops_it_first() {
     let mut node = started(LEGACY, Some("/usr/sbin/service"));
-    node.pacemaker_comes();
+    node.connect_pacemaker();
     node.input(Input::Stop);
     node.run();
     assert_eq!(node.spawned()[1].args, ["pacemaker", "stop"]);
@@ -109,7 +109,7 @@ fn a_stop_stops_it_first() {
 #[test]
 fn a_second_stop_waits_for_nobody() {
     let mut node = started(LEGACY, Some("/usr/sbin/service"));
-    node.pacemaker_comes();
+    node.connect_pacemaker();
     node.input(Input::Stop);
     node.input(Input::Stop);
     node.run();

@@ -1,4 +1,4 @@
-//! What a reload changes, and what it leaves.
+//! What a reload changes, and what it keeps.
 
 use services::cmap::Value;
 
@@ -14,7 +14,7 @@ fn with_nodes(totem: &str, nodes: &[u32]) -> String {
     )
 }
 
-impl Node1 {
+impl TestNode {
     fn reload(&mut self, text: &str) {
         self.input(Input::Reload);
         self.input(Input::ConfigRead(Ok(reading(text).encode())));
@@ -22,21 +22,21 @@ impl Node1 {
     }
 
     fn value(&self, key: &str) -> Option<&Value> {
-        self.core.map.store.value(key)
+        self.core.cmap.store().value(key)
     }
 
     fn number(&self, key: &str) -> Option<u32> {
         self.value(key).and_then(Value::as_u32)
     }
 
-    /// The nodelist as Pacemaker reads it: from place 0 to the first gap.
+    /// The nodelist as Pacemaker reads it: from position 0 to the first gap.
     fn nodelist(&self) -> Vec<u32> {
-        let place = |n: u32| self.number(&format!("nodelist.node.{n}.nodeid"));
-        (0..).map_while(place).collect()
+        let node_id_at = |n: u32| self.number(&format!("nodelist.node.{n}.nodeid"));
+        (0..).map_while(node_id_at).collect()
     }
 
     fn last_log(&self, part: &str) -> String {
-        let mut logged = self.said.iter().filter_map(|output| match output {
+        let mut logged = self.outputs.iter().filter_map(|output| match output {
             Output::Log { text, .. } if text.contains(part) => Some(text.clone()),
             _ => None,
         });
@@ -46,8 +46,8 @@ impl Node1 {
 
 #[test]
 fn nodes_come_and_go_and_the_list_has_no_gap() {
-    let mut node = Node1::of(setup(&with_nodes("", &[1, 2, 3])));
-    assert_eq!(node.value("config.reload_status"), None, "none has been");
+    let mut node = TestNode::of(setup(&with_nodes("", &[1, 2, 3])));
+    assert_eq!(node.value("config.reload_status"), None, "no reload has happened");
     node.reload(&with_nodes("token: 5000", &[1, 3, 4]));
     assert_eq!(node.nodelist(), [1, 3, 4]);
     assert_eq!(node.number("runtime.config.totem.token"), Some(5650));
@@ -60,12 +60,12 @@ fn nodes_come_and_go_and_the_list_has_no_gap() {
 
 #[test]
 fn a_file_that_is_refused_changes_nothing() {
-    let mut node = Node1::of(setup(&with_nodes("token: 2000", &[1, 2])));
+    let mut node = TestNode::of(setup(&with_nodes("token: 2000", &[1, 2])));
     let before: Vec<_> =
-        node.core.map.running().iter().map(|(k, v)| (k.to_owned(), v.clone())).collect();
+        node.core.cmap.snapshot().iter().map(|(k, v)| (k.to_owned(), v.clone())).collect();
     let is_compared =
         |key: &str| !["runtime.members", "runtime.services"].iter().any(|s| key.starts_with(s));
-    for (totem, said) in [
+    for (totem, message) in [
         (
             "join: 29",
             "Configuration is not valid: parse error in config: The join timeout parameter (29 ms)",
@@ -80,7 +80,11 @@ fn a_file_that_is_refused_changes_nothing() {
         ),
     ] {
         node.reload(&with_nodes(totem, &[1, 3, 4]));
-        assert!(node.last_log(said).starts_with(said), "{said}: {:?}", node.said.last());
+        assert!(
+            node.last_log(message).starts_with(message),
+            "{message}: {:?}",
+            node.outputs.last()
+        );
         for (key, value) in before.iter().filter(|(key, _)| is_compared(key)) {
             assert_eq!(node.value(key), Some(value), "{key}");
         }
@@ -91,14 +95,14 @@ fn a_file_that_is_refused_changes_nothing() {
 
 #[test]
 fn the_transport_stays_and_the_rest_of_the_file_counts() {
-    let mut node = Node1::of(setup(&with_nodes("", &[1, 2])));
+    let mut node = TestNode::of(setup(&with_nodes("", &[1, 2])));
     let knet = with_nodes("token: 4000", &[1, 2, 3]).replace("udpu", "knet");
     node.reload(&knet);
     assert_eq!(node.value("totem.transport"), Some(&Value::text("udpu")));
     assert_eq!(node.nodelist(), [1, 2, 3]);
     assert_eq!(node.number("runtime.config.totem.token"), Some(4650));
-    let said = "Modified entry 'totem.transport' in corosync.conf cannot be changed at run-time";
-    assert_eq!(node.last_log("totem.transport"), said);
+    let message = "Modified entry 'totem.transport' in corosync.conf cannot be changed at run-time";
+    assert_eq!(node.last_log("totem.transport"), message);
 }
 
 #[test]
@@ -111,15 +115,16 @@ fn datagrams_still_go_to_the_port_and_group_that_the_node_is_bound_to() {
         ("udp", "cluster_name: a", "cluster_name: b", "totem.cluster_name"),
     ] {
         let file = |totem: &str| with_nodes(totem, &[1, 2]).replace("udpu", transport);
-        let mut node = Node1::of(setup(&file(before)));
+        let mut node = TestNode::of(setup(&file(before)));
         node.run();
-        let destinations = |node: &Node1| {
-            [totem::To::All, totem::To::Node(Node(2))].map(|to| node.core.routes.to(to))
+        let destinations = |node: &TestNode| {
+            [totem::To::All, totem::To::Node(Node(2))]
+                .map(|to| node.core.transport.udp().unwrap().destinations(to))
         };
-        let (bound, shown) = (destinations(&node), node.value(key).cloned());
+        let (bound, value) = (destinations(&node), node.value(key).cloned());
         node.reload(&file(&format!("{after}\n token: 4000")));
         assert_eq!(destinations(&node), bound, "{key}");
-        assert_eq!(node.value(key), shown.as_ref(), "{key}");
+        assert_eq!(node.value(key), value.as_ref(), "{key}");
         assert!(node.last_log(key).contains("cannot be changed at run-time"), "{key}");
         assert_eq!(node.number("runtime.config.totem.token"), Some(4000), "{key}");
     }
@@ -129,11 +134,11 @@ fn datagrams_still_go_to_the_port_and_group_that_the_node_is_bound_to() {
 fn a_node_without_a_nodelist_still_knows_its_peers_after_a_reload() {
     let text = "totem {\n version: 2\n interface {\n  bindnetaddr: 10.0.0.0\n  \
                 mcastaddr: 239.1.1.1\n }\n}\n";
-    let mut node = Node1::of(setup(text));
+    let mut node = TestNode::of(setup(text));
     node.run();
     node.input(join_for(0));
     node.reload(text);
     assert_eq!(node.value("config.reload_status"), Some(&Value::I32(1)));
-    let to_peer = node.core.routes.to(totem::To::Node(Node(2)));
+    let to_peer = node.core.transport.udp().unwrap().destinations(totem::To::Node(Node(2)));
     assert_eq!(to_peer, [(sansio::edge::Link(0), ([10, 0, 0, 2], 5405).into())]);
 }
