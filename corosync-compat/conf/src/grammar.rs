@@ -15,20 +15,12 @@ pub(crate) struct Statement {
     pub(crate) kind: StatementKind,
 }
 
+/// `path` is the name of the section or key, after those of the sections that contain it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum StatementKind {
-    /// `path` is the section's name, after those of the sections that contain it.
-    Open {
-        path: String,
-    },
-    Close {
-        path: String,
-    },
-    Item {
-        path: String,
-        key: String,
-        value: Vec<u8>,
-    },
+    Open { path: String },
+    Close { path: String },
+    Item { path: String, key: String, value: Vec<u8> },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! Parses and validates corosync.conf.
 //!
-//! A file that Corosync 3.1 accepts results in the same cmap keys, with the same types. The files of
-//! Corosync 1.x and 2.x, which version 3 refuses, are accepted too. This crate does no I/O: the
+//! A file that Corosync 3.1 accepts results in the same cmap keys, with the same types. The files
+//! of Corosync 1.x and 2.x, which version 3 refuses, are accepted too. This crate does no I/O: the
 //! caller passes in the contents of the files and the facts about the host.
 //!
 //! ```text

@@ -6,6 +6,7 @@ use sansio::cluster::Node;
 
 use crate::document::Document;
 use crate::options::{self, DEFAULT_NOZZLE_MAC, OptionSpec, OptionValues};
+
 /// `IFNAMSIZ` without the terminating NUL.
 const MAX_NAME_LEN: usize = 15;
 

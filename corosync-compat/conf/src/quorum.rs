@@ -37,7 +37,7 @@ pub struct Device {
     pub timeout_ms: u32,
     /// How long votequorum waits for the device when a new ring forms.
     pub sync_timeout_ms: u32,
-    /// Whether the device may make a partition quorate by itself.
+    /// A switch for the device's daemon: a partition is quorate if a member has the device's vote.
     pub master_wins: bool,
 }
 

@@ -1,4 +1,5 @@
-//! The effective timeouts of the totem protocol, their ranges, and the keys that show them [CONF-7].
+//! The effective timeouts of the totem protocol, their ranges, and the keys that show them
+//! [CONF-7].
 
 use services::cmap::{Type, Value};
 pub use totem::Timing;

@@ -63,6 +63,7 @@ pub struct Protection {
     pub key: Option<KeySource>,
 }
 
+/// The effective options of the `totem` section, except those of the links.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Totem {
     pub transport: Transport,
@@ -148,7 +149,8 @@ pub(crate) fn transport(
     }
 }
 
-/// The address families in which the names of [`crate::host::address_names`] are looked up [CONF-17].
+/// The address families in which the names of [`crate::host::address_names`] are looked up
+/// [CONF-17].
 pub fn address_version(document: &Document) -> IpVersion {
     // An invalid transport is reported when the configuration is checked.
     let transport = transport(document, &Legacy::of(document));

@@ -50,7 +50,7 @@ pub(crate) fn warnings(
             warnings.push(format!("this host's address {address} is not in the member list"));
         }
     }
-    // Knet uses all its links, whatever `rrp_mode` says.
+    // Knet uses all its links, regardless of `rrp_mode`.
     if totem.transport != Transport::Knet {
         warnings.extend(redundancy_warning(document, local));
     }
@@ -221,7 +221,8 @@ fn why_ineffective(
     applies.then_some(reason)
 }
 
-/// A key that is not in the option table may still belong to knet or to redundant rings by its name.
+/// A key that is not in the option table may still belong to knet or to redundant rings by its
+/// name.
 fn condition_of_unknown_key(key: &str) -> Option<Ignored> {
     match (key.split_once('.')?.0, key.rsplit_once('.')?.1) {
         ("nozzle", _) => Some(Ignored::WithoutKnet),

@@ -41,7 +41,7 @@ fn unknown_keys_are_kept_and_warned_of_once() {
 fn mutated_files_never_panic_and_are_always_blamed_on_the_file() {
     let mut rng = sansio::Rng::new(2026);
     let lines: Vec<&[u8]> = RICH.as_bytes().split_inclusive(|b| *b == b'\n').collect();
-    let (mut taken, mut refused) = (0, 0);
+    let (mut accepted, mut refused) = (0, 0);
     for _ in 0..6000 {
         let mut mutant: Vec<Vec<u8>> = lines.iter().map(|l| l.to_vec()).collect();
         for _ in 0..=rng.below(3) {
@@ -51,14 +51,14 @@ fn mutated_files_never_panic_and_are_always_blamed_on_the_file() {
             .and_then(|document| configure(document, &host()))
             .and_then(|config| startable(&config));
         match outcome {
-            Ok(()) => taken += 1,
+            Ok(()) => accepted += 1,
             Err(error) => {
                 refused += 1;
                 assert!(error.to_string().contains('c') && !error.reason.is_empty());
             }
         }
     }
-    assert!(taken > 100 && refused > 100, "{taken} taken, {refused} refused");
+    assert!(accepted > 100 && refused > 100, "{accepted} taken, {refused} refused");
 }
 
 fn mutate(lines: &mut Vec<Vec<u8>>, rng: &mut sansio::Rng) {

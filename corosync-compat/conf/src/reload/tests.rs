@@ -65,10 +65,10 @@ fn what_cannot_change_stays_and_is_said() {
     let old = config(UDPU, &[A], "system {\n priority: 1\n}\n");
     let new = config("transport: udp\ncluster_name: y", &[A], "logging {\n debug: on\n}\n");
     let plan = plan(&old, &old.keys, &new, false).unwrap();
-    let said = |key: &str| {
+    let notice = |key: &str| {
         format!("Modified entry '{key}' in corosync.conf cannot be changed at run-time")
     };
-    assert_eq!(plan.ignored, [said("totem.cluster_name"), said("totem.transport")]);
+    assert_eq!(plan.ignored, [notice("totem.cluster_name"), notice("totem.transport")]);
     let debug = Change::Set("logging.debug".to_owned(), Value::text("on"));
     assert!(plan.changes.contains(&debug));
     assert!(!plan.changes.iter().any(|c| {

@@ -1,18 +1,18 @@
-//! The verdict of `corosync -t` over generated files: ours and the reference's.
+//! Compares the result of validating generated files with that of upstream's `corosync -t`.
 
 use sansio::Rng;
 
 use corosync_conf::Config;
 
-use crate::reference::{Batch, ours};
+use crate::reference::{Batch, load};
 
 const FILES: usize = 250;
-/// Files that daemons are started on.
+/// How many files upstream's daemon is started with.
 const STARTED: usize = 6;
 const SEED: u64 = 23;
 
-/// Keys with values that are taken or not, by section. Numbers at the edges of
-/// their types, words with other cases, empty values, signs, fractions.
+/// A section, some of its keys, and valid and invalid values for them: numbers at the limits of
+/// their types, keywords in the wrong case, empty values, signs and fractions.
 const KEYS: &[(&str, &[&str], &[&str])] = &[
     ("totem", &["token", "token_coefficient", "join", "consensus", "merge", "hold"], NUMBERS),
     ("totem", &["token_retransmit", "downcheck", "max_network_delay", "token_warning"], NUMBERS),
@@ -109,7 +109,7 @@ const BYTES: &[&str] = &["0", "1", "1", "255", "256", "-1", "yes", ""];
 const WORDS: &[&str] = &["yes", "no", "Yes", "1", "on", ""];
 const PRIORITIES: &[&str] = &["debug", "info", "warning", "emerg", "loud", "none", ""];
 
-/// What may stand in the place of any line.
+/// Lines that may be inserted anywhere.
 const LINES: &[&str] = &[
     "",
     "   ",
@@ -138,7 +138,7 @@ const LINES: &[&str] = &[
     "\u{0}",
 ];
 
-/// A file that both take, but for chance.
+/// A valid file, with a few random options and defects.
 fn file(rng: &mut Rng) -> String {
     let transport = rng.pick(&["udpu", "udpu", "udp", "knet", ""]).copied().unwrap_or_default();
     let mut lines = vec!["totem {".to_owned(), " version: 2".to_owned()];
@@ -207,7 +207,7 @@ fn nodelist(rng: &mut Rng, lines: &mut Vec<String>) {
     lines.push("}".to_owned());
 }
 
-/// A section of its own at the end: sections of one name add up.
+/// Appends a new section with one key. Sections of the same name are merged.
 fn put(lines: &mut Vec<String>, section: &str, key: &str, value: &str, rng: &mut Rng) {
     let parts: Vec<&str> = section.split('.').collect();
     lines.extend(parts.iter().map(|part| format!("{part} {{")));
@@ -218,37 +218,37 @@ fn put(lines: &mut Vec<String>, section: &str, key: &str, value: &str, rng: &mut
     lines.extend(parts.iter().map(|_| "}".to_owned()));
 }
 
-/// Whether a verdict may be another: a file without nodelist is one of 1.x
-/// [CONF-9], which the reference does not take.
+/// Whether the results may differ. A file without a nodelist is a 1.x file, which upstream refuses
+/// [CONF-9].
 fn may_differ(text: &str) -> bool {
     let has = |part: &str| text.contains(part);
     !has("nodelist {") && (has("bindnetaddr: ") || has("mcastaddr: "))
 }
 
-/// Refusals that may have other words.
-const OTHER_WORDS: &[&str] = &[
-    // The reference says nothing, or names the second fault of two.
+/// Errors for which upstream's message may differ.
+const DIFFERENT_MESSAGES: &[&str] = &[
+    // Upstream prints nothing, or reports the second of two errors.
     "uid 4294967295 is not a valid user ID",
     "No valid name found for local host",
-    // The reference names the colon.
+    // Upstream takes the colon for the key.
     "Can't store key \"\"",
 ];
 
-/// Refused by the reference at the start only.
-const AT_THE_START: &str = "Priority value";
+/// Upstream refuses this at startup, but not with `-t`.
+const REFUSED_ONLY_AT_STARTUP: &str = "Priority value";
 
-/// The reference ends by an assertion where a number of 64 bits is none.
+/// Upstream fails an assertion if a 64-bit option is not a number.
 const ABORTED: i32 = 134;
 
-/// Good files for the test of keys.
+/// Valid files for the comparison of keys.
 pub(crate) fn good_files() -> Vec<String> {
     let mut rng = Rng::new(SEED + 1);
     let generated = std::iter::from_fn(|| Some(file(&mut rng)));
     let here = |config: Config| config.local.position.is_some();
-    // Bad values of these sections end the daemon after the test of the file.
+    // Some values in these sections pass validation, and make the daemon exit later.
     let is_safe =
         |text: &str| !["resources", "quorum {", "sched_rr"].iter().any(|s| text.contains(s));
-    let good = generated.filter(|text| is_safe(text) && ours(text).is_ok_and(here));
+    let good = generated.filter(|text| is_safe(text) && load(text).is_ok_and(here));
     good.take(STARTED).collect()
 }
 
@@ -257,26 +257,28 @@ fn generated_files_get_the_same_verdict() {
     let mut rng = Rng::new(SEED);
     let texts: Vec<String> = (0..FILES).map(|_| file(&mut rng)).collect();
     let batch = Batch::new(&texts);
-    let theirs = batch.tested_by_reference();
+    let upstream = batch.validate_with_upstream();
     let (mut good, mut different) = (0, Vec::new());
-    for (text, (said, code)) in texts.iter().zip(&theirs) {
+    for (text, (output, code)) in texts.iter().zip(&upstream) {
         good += usize::from(*code == 0);
         if may_differ(text) {
             continue;
         }
-        let verdict = ours(text);
-        let (our_code, words) = match &verdict {
+        let result = load(text);
+        let (systole_code, message) = match &result {
             Ok(_) => (0, String::new()),
             Err(refused) => (i32::from(refused.exit_code()), refused.reference_text()),
         };
-        let words = words.replace("parser error: c:", "");
-        let is_same = said.trim().is_empty()
-            || said.contains(&words)
-            || OTHER_WORDS.iter().any(|w| words.contains(w));
-        let is_crash = *code == ABORTED && words.contains("..18446744073709551615)");
-        let is_late = *code == 0 && words.starts_with(AT_THE_START);
-        if !is_crash && !is_late && (our_code != *code || !is_same) {
-            different.push(format!("ours {our_code} {words}\ntheirs {code} {said}\n{text}"));
+        let message = message.replace("parser error: c:", "");
+        let is_same = output.trim().is_empty()
+            || output.contains(&message)
+            || DIFFERENT_MESSAGES.iter().any(|w| message.contains(w));
+        let is_crash = *code == ABORTED && message.contains("..18446744073709551615)");
+        let is_refused_later = *code == 0 && message.starts_with(REFUSED_ONLY_AT_STARTUP);
+        if !is_crash && !is_refused_later && (systole_code != *code || !is_same) {
+            different.push(format!(
+                "Systole {systole_code} {message}\nupstream {code} {output}\n{text}"
+            ));
         }
     }
     let count = different.len();

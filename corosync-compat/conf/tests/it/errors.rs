@@ -1,32 +1,32 @@
-//! The same refusals in the same words.
+//! Invalid files get the same message and exit status as from upstream.
 
-use crate::reference::Folder;
+use crate::reference::ConfigDirectory;
 
 const GOOD: &str = "totem {\n version: 2\n transport: udpu\n}\n\
                     nodelist {\n node {\n  nodeid: 1\n  name: alpha\n  ring0_addr: 10.7.0.1\n }\n}\n";
 
-/// A good file with a section more at its end; line 12 is its first.
+/// A valid file with another section, which begins at line 12.
 fn with(section: &str) -> String {
     format!("{GOOD}{section}")
 }
 
-fn refused_alike(conf: &str, line: u32) {
-    let folder = Folder::new(conf);
-    let refused = folder.ours().expect_err(conf);
-    let (text, exit_code) = folder.tested_by_reference();
-    let words = refused.reference_text();
-    assert!(text.contains(&words), "we say {words:?}, the reference\n{text}\nof\n{conf}");
+fn assert_same_error(conf: &str, line: u32) {
+    let directory = ConfigDirectory::new(conf);
+    let refused = directory.load().expect_err(conf);
+    let (text, exit_code) = directory.validate_with_upstream();
+    let message = refused.reference_text();
+    assert!(text.contains(&message), "Systole prints {message:?}, upstream\n{text}\nof\n{conf}");
     assert_eq!(i32::from(refused.exit_code()), exit_code, "{text}");
     assert_eq!(refused.line, (line > 0).then_some(line), "{refused} of\n{conf}");
-    let place = if line > 0 { format!("{}:{line}", folder.conf()) } else { folder.conf() };
-    assert!(refused.to_string().contains(&place), "{refused}");
+    let location = if line > 0 { format!("{}:{line}", directory.conf()) } else { directory.conf() };
+    assert!(refused.to_string().contains(&location), "{refused}");
 }
 
 #[test]
 fn a_good_file_passes_both() {
-    let folder = Folder::new(GOOD);
-    assert_eq!(folder.tested_by_reference().1, 0);
-    let config = folder.ours().expect("a good file");
+    let directory = ConfigDirectory::new(GOOD);
+    assert_eq!(directory.validate_with_upstream().1, 0);
+    let config = directory.load().expect("a good file");
     assert_eq!(corosync_conf::report::ValidationReport::of(Ok(&config)).exit_code, 0);
 }
 
@@ -67,7 +67,7 @@ fn values_of_known_keys() {
         ("totem {\n} x\n", 13),
         (" {\n}\n", 12),
     ] {
-        refused_alike(&with(section), line);
+        assert_same_error(&with(section), line);
     }
 }
 
@@ -98,7 +98,7 @@ fn values_that_make_no_cluster() {
         ("totem {\n transport: udp\n}\n", 0),
         ("totem {\n transport: udp\n interface {\n  mcastaddr: 10.0.0.1\n }\n}\n", 15),
     ] {
-        refused_alike(&with(section), line);
+        assert_same_error(&with(section), line);
     }
 }
 
@@ -143,7 +143,7 @@ fn nodes_that_make_no_cluster() {
             9,
         ),
     ] {
-        refused_alike(&list(transport, nodes), line);
+        assert_same_error(&list(transport, nodes), line);
     }
 }
 
@@ -163,19 +163,20 @@ fn values_of_the_logging_section() {
         ("logfile_priority: loud", 13),
         ("logger_subsys {\n  subsys: QUORUM\n  debug: 1\n }", 15),
     ] {
-        refused_alike(&with(&format!("logging {{\n {lines}\n}}\n")), line);
+        assert_same_error(&with(&format!("logging {{\n {lines}\n}}\n")), line);
     }
 }
 
 #[test]
 fn a_host_that_the_nodelist_does_not_have_is_told_its_name() {
-    let folder = Folder::new(&GOOD.replace("alpha", "other").replace("10.7.0.1", "192.0.2.77"));
-    let refused = folder.ours().expect_err("no node is this host");
-    let (theirs, exit_code) = folder.tested_by_reference();
-    assert!(theirs.contains("No valid name found for local host"), "{theirs}");
+    let directory =
+        ConfigDirectory::new(&GOOD.replace("alpha", "other").replace("10.7.0.1", "192.0.2.77"));
+    let refused = directory.load().expect_err("no node is this host");
+    let (upstream, exit_code) = directory.validate_with_upstream();
+    assert!(upstream.contains("No valid name found for local host"), "{upstream}");
     assert_eq!(i32::from(refused.exit_code()), exit_code);
     let refused = refused.to_string();
     assert!(refused.contains("No valid name found for local host"), "{refused}");
     assert!(refused.contains("the name \"alpha.example\" (uname -n)"), "{refused}");
-    assert!(refused.contains(&format!("{}:9", folder.conf())), "{refused}");
+    assert!(refused.contains(&format!("{}:9", directory.conf())), "{refused}");
 }

@@ -1,4 +1,4 @@
-//! Texts that nobody means well with: the fuzz corpus, mutations of it, and sizes.
+//! Bad input: the fuzz corpus, mutations of it, and very large files.
 
 use corosync_conf::report::ValidationReport;
 use corosync_conf::{Config, ConfigError, Files, configure, read, startable};
@@ -8,11 +8,11 @@ use crate::reference::{corpus, host};
 
 const MUTATIONS: usize = 150;
 
-fn tried(bytes: &[u8]) -> Result<Config, ConfigError> {
+fn validate(bytes: &[u8]) -> Result<Config, ConfigError> {
     let host = host();
     let outcome = configure(read(&Files::main("c", bytes), &host)?, &host);
-    let verdict = ValidationReport::of(outcome.as_ref());
-    assert_eq!(verdict.exit_code == 0, outcome.is_ok());
+    let result = ValidationReport::of(outcome.as_ref());
+    assert_eq!(result.exit_code == 0, outcome.is_ok());
     outcome.inspect(|config| drop(startable(config)))
 }
 
@@ -21,9 +21,9 @@ fn the_corpus_is_read_or_refused_as_meant() {
     let files = corpus();
     let good = ["everything", "knet", "member-list-1x", "multicast-1x", "redundant-rings-1x"];
     for (name, bytes) in &files {
-        let outcome = tried(bytes);
-        let is_meant = good.contains(&name.as_str());
-        assert_eq!(outcome.is_ok(), is_meant, "{name}: {:?}", outcome.err());
+        let outcome = validate(bytes);
+        let is_valid = good.contains(&name.as_str());
+        assert_eq!(outcome.is_ok(), is_valid, "{name}: {:?}", outcome.err());
     }
     assert!(
         good.iter().all(|name| files.iter().any(|(file, _)| file == name)),
@@ -40,12 +40,12 @@ fn mutations_of_the_corpus_end_nothing() {
         .collect();
     for (_, bytes) in corpus() {
         for _ in 0..MUTATIONS {
-            let _ = tried(&mutated(&bytes, &lines, &mut rng));
+            let _ = validate(&mutated(&bytes, &lines, &mut rng));
         }
     }
 }
 
-/// A byte changed, a line taken out, doubled, or put in from another file.
+/// Inserts a byte, or deletes, duplicates or inserts a line, up to a few times.
 fn mutated(bytes: &[u8], lines: &[Vec<u8>], rng: &mut Rng) -> Vec<u8> {
     let mut text: Vec<Vec<u8>> = bytes.split(|b| *b == b'\n').map(<[u8]>::to_vec).collect();
     for _ in 0..rng.range(1, 4) {
@@ -68,7 +68,7 @@ fn mutated(bytes: &[u8], lines: &[Vec<u8>], rng: &mut Rng) -> Vec<u8> {
     text.join(&b'\n')
 }
 
-/// A reader whose work grows with the square of the text would not come back.
+/// A parser that takes quadratic time would make this test time out.
 #[test]
 fn huge_texts_are_read_or_refused() {
     let nodes: String = (1..=5_000u32)
@@ -87,6 +87,6 @@ fn huge_texts_are_read_or_refused() {
     let members = "totem {\ninterface {\nmember {\nmemberaddr: 10.7.0.1\n}\n}\n}\n".repeat(10_000);
     let one_line = "x".repeat(4 << 20);
     for text in [list, unknown, interfaces, members, one_line] {
-        let _ = tried(text.as_bytes());
+        let _ = validate(text.as_bytes());
     }
 }

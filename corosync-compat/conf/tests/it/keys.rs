@@ -1,32 +1,32 @@
-//! The same keys with the same types and values.
+//! Valid files result in the same cmap keys, types and values as with upstream.
 
 use std::collections::BTreeMap;
 
-use crate::reference::Folder;
+use crate::reference::ConfigDirectory;
 
 const COMPARED: [&str; 7] =
     ["logging.", "nodelist.", "quorum.", "runtime.config.", "system.", "totem.", "uidgid."];
 
 fn compare(conf: &str) {
-    compare_folder(&Folder::new(conf), conf);
+    compare_directory(&ConfigDirectory::new(conf), conf);
 }
 
-fn compare_folder(folder: &Folder, conf: &str) {
+fn compare_directory(directory: &ConfigDirectory, conf: &str) {
     let is_compared = |key: &str| COMPARED.iter().any(|prefix| key.starts_with(prefix));
-    let mut theirs = folder.keys_of_reference();
-    theirs.retain(|key, _| is_compared(key));
-    let config = folder.ours().unwrap_or_else(|refused| panic!("{refused}\n{conf}"));
-    let ours: BTreeMap<String, String> = config
+    let mut upstream = directory.upstream_keys();
+    upstream.retain(|key, _| is_compared(key));
+    let config = directory.load().unwrap_or_else(|refused| panic!("{refused}\n{conf}"));
+    let systole: BTreeMap<String, String> = config
         .keys
         .iter()
         .filter(|(key, _)| is_compared(key))
         .map(|(key, value)| (key.to_owned(), format!("{value:?}")))
         .collect();
-    for (key, value) in &theirs {
-        assert_eq!(ours.get(key), Some(value), "{key} as the reference has it, in\n{conf}");
+    for (key, value) in &upstream {
+        assert_eq!(systole.get(key), Some(value), "{key} as upstream has it, in\n{conf}");
     }
-    let more: Vec<_> = ours.keys().filter(|key| !theirs.contains_key(*key)).collect();
-    assert!(more.is_empty(), "keys that the reference does not have: {more:?} in\n{conf}");
+    let more: Vec<_> = systole.keys().filter(|key| !upstream.contains_key(*key)).collect();
+    assert!(more.is_empty(), "keys that upstream does not have: {more:?} in\n{conf}");
 }
 
 #[test]
@@ -131,9 +131,9 @@ fn knet_with_two_links() {
 fn users_of_a_file_and_of_a_folder() {
     let conf = "totem {\n version: 2\n transport: udpu\n}\nuidgid {\n uid: daemon\n gid: 77\n}\n\
                 nodelist {\n node {\n  nodeid: 1\n  name: alpha\n  ring0_addr: 10.7.0.1\n }\n}\n";
-    let folder = Folder::new(conf);
-    folder.write("uidgid.d/more", "uidgid {\n gid: bin\n uid: 5\n}\n");
-    compare_folder(&folder, conf);
+    let directory = ConfigDirectory::new(conf);
+    directory.write("uidgid.d/more", "uidgid {\n gid: bin\n uid: 5\n}\n");
+    compare_directory(&directory, conf);
 }
 
 #[test]

@@ -1,7 +1,7 @@
-//! Our reading of files beside Debian's corosync reading the same files.
+//! Gives the same files to this crate and to Debian's corosync, and compares the results.
 //!
-//! Needs root (namespaces) and Debian's package `corosync`; a test says so when
-//! it has them not.
+//! The tests need root, for namespaces, and Debian's package `corosync`. Without them they fail
+//! with a message that names the requirement.
 
 mod reference;
 

@@ -1,6 +1,6 @@
-//! Debian's corosync in namespaces of its own.
+//! Runs Debian's corosync in private namespaces.
 //!
-//! A test is a shell: it writes files and starts processes.
+//! Unlike the crate itself, these tests write files and start processes.
 #![allow(clippy::disallowed_methods)]
 
 use std::collections::BTreeMap;
@@ -14,21 +14,21 @@ use corosync_conf::{Config, ConfigError, Files, Host, Interface, SourceFile, con
 /// The name that the host has in the namespaces.
 pub(crate) const NODENAME: &str = "alpha.example";
 
-/// A folder with a corosync.conf, removed when it goes.
-pub(crate) struct Folder {
+/// A temporary directory with a corosync.conf.
+pub(crate) struct ConfigDirectory {
     path: PathBuf,
 }
 
-impl Folder {
+impl ConfigDirectory {
     pub(crate) fn new(conf: &str) -> Self {
         static NUMBER: AtomicU32 = AtomicU32::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let name = format!("corosync-conf-{}-{number}", std::process::id());
         let path = std::env::temp_dir().join(name);
-        std::fs::create_dir_all(path.join("uidgid.d")).expect("a folder for the test");
-        let folder = Self { path };
-        folder.write("corosync.conf", conf);
-        folder
+        std::fs::create_dir_all(path.join("uidgid.d")).expect("a directory for the test");
+        let directory = Self { path };
+        directory.write("corosync.conf", conf);
+        directory
     }
 
     pub(crate) fn write(&self, name: &str, text: &str) {
@@ -39,32 +39,32 @@ impl Folder {
         self.path.join("corosync.conf").display().to_string()
     }
 
-    /// The same texts for our reader.
+    /// The directory's files, as this crate takes them.
     pub(crate) fn files(&self) -> Files {
         let text = |path: PathBuf| SourceFile {
             bytes: std::fs::read(&path).expect("the test's file"),
             name: path.display().to_string(),
         };
-        let folder = std::fs::read_dir(self.path.join("uidgid.d")).expect("uidgid.d");
-        let uidgid = folder.map(|entry| text(entry.expect("an entry").path())).collect();
+        let directory = std::fs::read_dir(self.path.join("uidgid.d")).expect("uidgid.d");
+        let uidgid = directory.map(|entry| text(entry.expect("an entry").path())).collect();
         Files { main: text(self.path.join("corosync.conf")), uidgid, service: Vec::new() }
     }
 
-    pub(crate) fn ours(&self) -> Result<Config, ConfigError> {
+    pub(crate) fn load(&self) -> Result<Config, ConfigError> {
         let host = host();
         configure(read(&self.files(), &host)?, &host)
     }
 
-    /// Tests the file with the reference: what it printed, and its exit code.
-    pub(crate) fn tested_by_reference(&self) -> (String, i32) {
+    /// Runs upstream's `corosync -t`, and returns its output and exit status.
+    pub(crate) fn validate_with_upstream(&self) -> (String, i32) {
         let out = in_namespaces(&format!("corosync -t -c {} 2>&1", self.conf()));
         let text = String::from_utf8_lossy(&out.stdout).into_owned();
         (text, out.status.code().expect("an exit code"))
     }
 
-    /// The keys of the reference's daemon on this file, as `corosync-cmapctl`
-    /// prints them: `type = value` by key.
-    pub(crate) fn keys_of_reference(&self) -> BTreeMap<String, String> {
+    /// Starts upstream's daemon, and returns its keys as `corosync-cmapctl` prints them:
+    /// `(type) = value`.
+    pub(crate) fn upstream_keys(&self) -> BTreeMap<String, String> {
         let script = format!(
             "timeout 30 corosync -f -c {} >{}/log 2>&1 & daemon=$!\n\
              while kill -0 $daemon 2>/dev/null; do corosync-cmapctl 2>/dev/null && break; sleep 0.05; done\n\
@@ -85,14 +85,14 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for ConfigDirectory {
     fn drop(&mut self) {
-        // What remains in the temporary folder harms no other test.
+        // A leftover temporary directory affects no other test.
         let _ = std::fs::remove_dir_all(&self.path);
     }
 }
 
-/// Many files that are tested in one go.
+/// Many files that upstream validates in one set of namespaces.
 pub(crate) struct Batch {
     path: PathBuf,
     count: usize,
@@ -100,30 +100,30 @@ pub(crate) struct Batch {
 
 impl Batch {
     pub(crate) fn new(texts: &[String]) -> Self {
-        let folder = format!("corosync-conf-batch-{}", std::process::id());
-        let path = std::env::temp_dir().join(folder);
-        std::fs::create_dir_all(&path).expect("a folder for the test");
+        let name = format!("corosync-conf-batch-{}", std::process::id());
+        let path = std::env::temp_dir().join(name);
+        std::fs::create_dir_all(&path).expect("a directory for the test");
         for (number, text) in texts.iter().enumerate() {
             std::fs::write(path.join(number.to_string()), text).expect("a file for the test");
         }
         Self { path, count: texts.len() }
     }
 
-    /// What the reference printed on each, and its exit code.
-    pub(crate) fn tested_by_reference(&self) -> Vec<(String, i32)> {
+    /// The output and exit status of upstream's `corosync -t` for each file.
+    pub(crate) fn validate_with_upstream(&self) -> Vec<(String, i32)> {
         let path = self.path.display();
         let script = format!(
-            "cd {path}; for n in $(seq 0 {}); do corosync -t -c {path}/$n >$n.said 2>&1; echo $? >$n.code; done",
+            "cd {path}; for n in $(seq 0 {}); do corosync -t -c {path}/$n >$n.output 2>&1; echo $? >$n.code; done",
             self.count.saturating_sub(1)
         );
         in_namespaces(&script);
         let read = |name: String| {
-            let bytes = std::fs::read(self.path.join(name)).expect("what the reference left");
+            let bytes = std::fs::read(self.path.join(name)).expect("upstream's result");
             String::from_utf8_lossy(&bytes).into_owned()
         };
         let outcome = |n| {
             let code = read(format!("{n}.code")).trim().parse().expect("an exit code");
-            (read(format!("{n}.said")), code)
+            (read(format!("{n}.output")), code)
         };
         (0..self.count).map(outcome).collect()
     }
@@ -135,17 +135,17 @@ impl Drop for Batch {
     }
 }
 
-/// What we make of a text by itself, as a file named `c`.
-pub(crate) fn ours(text: &str) -> Result<Config, ConfigError> {
+/// Parses and validates a text as a file named `c`.
+pub(crate) fn load(text: &str) -> Result<Config, ConfigError> {
     let host = host();
     configure(read(&Files::main("c", text), &host)?, &host)
 }
 
 /// The files of the fuzz corpus, by name.
 pub(crate) fn corpus() -> Vec<(String, Vec<u8>)> {
-    let folder = "../../tests/fuzz/corpus/configuration";
-    let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(folder);
-    let entries = std::fs::read_dir(folder).expect("the corpus");
+    let directory = "../../tests/fuzz/corpus/configuration";
+    let directory = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(directory);
+    let entries = std::fs::read_dir(directory).expect("the corpus");
     let paths = entries.map(|entry| entry.expect("an entry").path());
     let file = |path: PathBuf| {
         let bytes = std::fs::read(&path).expect("a file of the corpus");
@@ -156,7 +156,7 @@ pub(crate) fn corpus() -> Vec<(String, Vec<u8>)> {
     files
 }
 
-/// What the host is in [`in_namespaces`].
+/// The host that [`in_namespaces`] sets up.
 pub(crate) fn host() -> Host {
     let interface = |address: &str, prefix_len, name: Option<&str>| Interface {
         address: address.parse::<IpAddr>().expect("an address"),

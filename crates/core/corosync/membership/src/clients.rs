@@ -24,8 +24,8 @@ impl Clients {
         self.cluster_uid.is_some_and(|cluster_uid| ![0, cluster_uid].contains(&uid))
     }
 
-    /// Records a request, and returns whether the client is sending a burst. A client that waits for
-    /// each of its messages makes no second request until the ring has made progress.
+    /// Records a request, and returns whether the client is sending a burst. A client that waits
+    /// for each of its messages makes no second request until the ring has made progress.
     pub(crate) fn note_request(&mut self, conn: Conn, ring: &totem::Stats) -> bool {
         let progress = ring.orf_token_rx + ring.mcast_tx;
         self.progress_at_last_request.insert(conn, progress) == Some(progress)

@@ -223,7 +223,8 @@ impl Membership {
         self.datagram_warnings.warn(now.mono, from, fault, datagram, &self.config, &mut self.out);
     }
 
-    /// Without its interface the node forms a ring of its own, and with it the node looks for peers.
+    /// Without its interface the node forms a ring of its own, and with it the node looks for
+    /// peers.
     fn on_interface_change(&mut self, now: Now, up: bool, reason: &str) {
         if up {
             self.interface.on_up(self.config.local.address, &mut self.out);
@@ -300,8 +301,8 @@ impl Membership {
         self.statistics.record_pause(now, ms);
         log_lines::scheduling_pause(now, ms, self.pause_limit().unwrap_or_default(), &mut self.out);
         self.totem.handle(now, totem::Input::Paused { ms });
-        // The services wait for the next ring after this input. After a shorter pause the others
-        // have not excluded this node, so no new ring would form.
+        // This input makes votequorum give up quorum until the next ring. After a shorter pause
+        // the others have not excluded this node, so no new ring would form.
         if ms >= u64::from(self.config.totem.timing.token_ms) {
             self.services.handle(now, services::Input::Paused);
         }

@@ -19,7 +19,8 @@ const REPEAT_INTERVAL: Duration = Duration::from_secs(60);
 /// How many warnings per interval may be about addresses that are not in the configuration.
 const MAX_UNLISTED_WARNINGS: usize = 16;
 
-// Totem's header: the magic number 0xc070, the version, the type, a flag, the sender and the target.
+// Totem's header: the magic number 0xc070, the version, the type, a flag, the sender and the
+// target.
 const HEADER_LEN: usize = 13;
 const VERSION: u8 = 3;
 const JOIN: u8 = 3;

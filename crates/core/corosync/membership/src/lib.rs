@@ -1,8 +1,8 @@
 //! The core of the `corosync` daemon.
 //!
 //! [`Membership`] owns the totem ring, the transport below it, and the services and cmap above it.
-//! It routes each input to the component that handles it, and each component's outputs to the others.
-//! Every component owns its state, and none of them knows `Membership`.
+//! It routes each input to the component that handles it, and each component's outputs to the
+//! others. Every component owns its state, and none of them knows `Membership`.
 //!
 //! ```text
 //!   datagrams ◀─▶ transport ◀─▶ totem ─ messages, memberships ─▶ services ─▶ clients

@@ -50,8 +50,8 @@ impl PacemakerPlugin {
         out.push(Output::Spawn(manager_command(PACEMAKER_START, manager, "start", START_TIMEOUT)));
     }
 
-    /// Begins to stop Pacemaker, and returns whether the daemon must wait for that before it leaves.
-    /// Leaving first would get the node fenced. A second stop request does not wait.
+    /// Begins to stop Pacemaker, and returns whether the daemon must wait for that before it
+    /// leaves. Leaving first would get the node fenced. A second stop request does not wait.
     pub(crate) fn stop(&mut self, config: &Config, cpg: &Cpg, out: &mut Outbox) -> bool {
         if !config.legacy.starts_pacemakerd
             || self.is_stopping

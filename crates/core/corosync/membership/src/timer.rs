@@ -1,4 +1,4 @@
-//! The daemon's own timers. Totem, knet, the services and the failure detector keep theirs.
+//! The timers of the daemon. Totem, knet, the services and the failure detector have their own.
 
 sansio::timers! {
     pub enum Timer {

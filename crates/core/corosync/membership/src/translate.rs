@@ -12,8 +12,8 @@ pub(crate) fn netmtu(config: &Config, overhead: u32) -> usize {
     config.totem.net_mtu.saturating_sub(overhead).try_into().unwrap_or(usize::MAX)
 }
 
-/// The nodes that may join the ring. `None` without a nodelist: such members choose their own IDs, so
-/// any node that passes the transport's checks may join.
+/// The nodes that may join the ring. `None` without a nodelist: such members choose their own IDs,
+/// so any node that passes the transport's checks may join.
 pub(crate) fn listed_nodes(config: &Config) -> Option<BTreeSet<Node>> {
     config.local.position?;
     let members = config.links.first().map(|link| &link.members);

@@ -163,7 +163,8 @@ impl UdpTransport {
     }
 
     /// Records a node's address, and returns whether it has changed. This applies with multicast,
-    /// and without a nodelist: a 1.x member list does not know a `nodeid` that a member sets itself.
+    /// and without a nodelist: a 1.x member list does not know a `nodeid` that a member sets
+    /// itself.
     fn learn(&mut self, node: Node, from: IpAddr) -> bool {
         let address = SocketAddr::new(from, self.port);
         let may_learn = self.multicast.is_some() || !self.has_nodelist;

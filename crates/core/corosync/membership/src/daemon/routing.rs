@@ -22,8 +22,8 @@ use crate::shutdown::{self, EXIT_KILLED, EXIT_RING_ID_NOT_STORED};
 use crate::{log_lines, log_settings};
 
 impl Membership {
-    /// Routes outputs until no component has one. Totem comes last, so that each message has had all
-    /// its effects before the next one is delivered [TOTEM-9].
+    /// Routes outputs until no component has one. Totem comes last, so that each message has had
+    /// all its effects before the next one is delivered [TOTEM-9].
     pub(super) fn route_outputs(&mut self, now: Now) {
         loop {
             while let Some(output) = self.transport.knet_mut().and_then(KnetTransport::poll_output)

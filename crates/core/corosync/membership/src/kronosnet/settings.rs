@@ -25,7 +25,8 @@ fn link_config(link: &Link) -> LinkConfig {
     LinkConfig { addresses: addresses.collect(), ..link.knet.clone() }
 }
 
-/// An ID that is too large for knet becomes 0, which no node has. The configuration refuses such IDs.
+/// An ID that is too large for knet becomes 0, which no node has. The configuration refuses such
+/// IDs.
 pub(super) fn node_id(node: Node) -> NodeId {
     NodeId::try_from(node.0).unwrap_or(0)
 }

@@ -1,4 +1,5 @@
-//! The `stats.knet.*` keys. A large cluster has thousands, so only those of one link are made at a time.
+//! The `stats.knet.*` keys. A large cluster has thousands, so only those of one link are made at a
+//! time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -38,7 +39,8 @@ impl KnetStats {
         self.handle.iter().cloned()
     }
 
-    /// The keys of the links in order, beginning with the link that `key` belongs to or the next one.
+    /// The keys of the links in order, beginning with the link that `key` belongs to or the next
+    /// one.
     pub(crate) fn link_keys_from<'a>(
         &'a self,
         key: &'a str,

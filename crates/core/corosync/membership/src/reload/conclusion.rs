@@ -17,8 +17,8 @@ const STATUS_KEY: &str = "config.reload_status";
 /// Why the last vote on a reload has failed. The reply to the client has no room for it.
 const ERROR_KEY: &str = "config.reload_error";
 
-/// A reload that has been decided. The daemon calls [`Conclusion::begin`], applies the configuration
-/// that this returns, and calls [`Conclusion::finish`].
+/// A reload that has been decided. The daemon calls [`Conclusion::begin`], applies the
+/// configuration that this returns, and calls [`Conclusion::finish`].
 pub(crate) struct Conclusion {
     /// The local clients that wait for the result.
     clients: Vec<Conn>,

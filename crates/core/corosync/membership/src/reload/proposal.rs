@@ -1,7 +1,7 @@
 //! [CONF-22] The content of this node's ballot: what its new files would change.
 //!
-//! Members of different releases compare the fingerprints, so the lines that are hashed and the hash
-//! function must never change.
+//! Members of different releases compare the fingerprints, so the lines that are hashed and the
+//! hash function must never change.
 
 use std::collections::BTreeSet;
 

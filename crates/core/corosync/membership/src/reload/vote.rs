@@ -86,8 +86,8 @@ impl ReloadVote {
         self.close(Outcome::cancelled(Objection::NewMembership), timers)
     }
 
-    /// Begins a round, unless the node is alone or a member does not vote. The new round replaces an
-    /// open one, and its result also answers the clients of that one.
+    /// Begins a round, unless the node is alone or a member does not vote. The new round replaces
+    /// an open one, and its result also answers the clients of that one.
     pub(super) fn open(
         &mut self,
         now: Mono,
@@ -105,8 +105,8 @@ impl ReloadVote {
         Some(self.round)
     }
 
-    /// Records the files that this node votes on, and returns the message with its ballot. `clients`
-    /// are further clients that wait for the result.
+    /// Records the files that this node votes on, and returns the message with its ballot.
+    /// `clients` are further clients that wait for the result.
     pub(super) fn cast(
         &mut self,
         mut answer: Answer,
