@@ -23,7 +23,6 @@ const DEFAULT_FILE: &str = "/etc/corosync/corosync.conf";
 const DEFAULT_PID_FILE: &str = "/run/corosync.pid";
 const FILE_VARIABLE: &str = "COROSYNC_MAIN_CONFIG_FILE";
 
-/// What to do.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Command {
     Help,
@@ -31,7 +30,7 @@ pub(crate) enum Command {
     Run { file: PathBuf, pid_file: PathBuf, foreground: bool, test: bool },
 }
 
-/// What `-h` prints, and what follows a usage error.
+/// The text that `-h` prints. It also follows a usage error.
 pub(crate) fn help() -> String {
     let options = cli_help::section("Options", OPTIONS);
     format!(
@@ -40,13 +39,13 @@ pub(crate) fn help() -> String {
     )
 }
 
-/// What `-v` prints; tools look for the name and the quoted version.
+/// The text that `-v` prints. Tools parse the name and the quoted version.
 pub(crate) fn version() -> String {
     let version = env!("CARGO_PKG_VERSION");
     format!("Corosync Cluster Engine, version '3.1.7'\nProvided by Systole {version}\n")
 }
 
-/// Reads the command line, the program's name first.
+/// Parses the command line, whose first element is the program's name.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
     let mut reader = Reader::new(&[OPTIONS], arguments);
     let (mut file, mut foreground, mut test) = (None, false, false);
@@ -61,8 +60,8 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Com
             _ => return Ok(Command::Help),
         }
     }
-    let named = || std::env::var_os(FILE_VARIABLE).filter(|name| !name.is_empty());
-    let file = file.or_else(|| named().map(PathBuf::from));
+    let from_environment = || std::env::var_os(FILE_VARIABLE).filter(|name| !name.is_empty());
+    let file = file.or_else(|| from_environment().map(PathBuf::from));
     let file = file.unwrap_or_else(|| DEFAULT_FILE.into());
     Ok(Command::Run { file, pid_file, foreground, test })
 }
@@ -72,8 +71,9 @@ mod tests {
     use super::*;
 
     fn parsed(line: &str) -> Result<Command, String> {
-        let words = std::iter::once("corosync").chain(line.split_whitespace()).map(OsString::from);
-        parse(words).map_err(|error| error.to_string())
+        let arguments =
+            std::iter::once("corosync").chain(line.split_whitespace()).map(OsString::from);
+        parse(arguments).map_err(|error| error.to_string())
     }
 
     #[test]

@@ -38,8 +38,8 @@ mod tests {
     #[test]
     fn an_executor_or_a_recent_cib_shows_a_run() {
         let root = &std::env::temp_dir().join(format!("systole-boot-{}", std::process::id()));
-        for folder in ["run", "proc", "var/lib/pacemaker/cib"] {
-            fs::create_dir_all(root.join(folder)).unwrap();
+        for directory in ["run", "proc", "var/lib/pacemaker/cib"] {
+            fs::create_dir_all(root.join(directory)).unwrap();
         }
         fs::write(root.join("proc/uptime"), "100.5 7.0\n").unwrap();
         assert!(has_run_no_resource_manager(root));

@@ -1,67 +1,106 @@
-//! The files of a configuration, from the disk.
+//! Reads the files of a configuration from disk.
 
-use std::io::Read;
-use std::path::Path;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
 
-use corosync_conf::{Files, Text, Wanted};
+use corosync_conf::{Files, SourceFile, Wanted};
 use membership::Reading;
+use nix::errno::Errno;
 
 use crate::{host_info, resolver};
 
-/// Nobody writes a longer configuration; a device would never end.
+/// No real configuration is longer. The limit also ends a read from a device.
 const MAX_LEN: u64 = 1 << 20;
+
+/// Why there is no configuration to validate.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ReadError {
+    #[error("Can't read file {0}")]
+    MainFile(UnreadablePath),
+    /// A 1.x configuration is incomplete without `service.d`.
+    #[error(transparent)]
+    ServiceFile(UnreadablePath),
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("{}: {cause}", path.display())]
+pub(crate) struct UnreadablePath {
+    path: PathBuf,
+    cause: Cause,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Cause {
+    #[error("{}", strerror(.0))]
+    File(#[from] io::Error),
+    #[error("the file exceeds the limit of {MAX_LEN} bytes")]
+    TooLong,
+    #[error(transparent)]
+    Directory(io::Error),
+}
 
 /// Reads the main file and the directories beside it, and looks up the names in them. Also
 /// returns a warning for each file that had to be skipped.
-pub(crate) fn read(file: &Path) -> Result<(Reading, Vec<String>), String> {
-    let bytes = whole(file).map_err(|why| format!("Can't read file {}: {why}", file.display()))?;
-    let main = Text { name: file.display().to_string(), bytes };
-    let (uidgid, mut skipped) = folder(&file.with_file_name("uidgid.d"));
-    let (service, skipped_services) = folder(&file.with_file_name("service.d"));
+pub(crate) fn read(path: &Path) -> Result<(Reading, Vec<String>), ReadError> {
+    let main = read_file(path).map_err(ReadError::MainFile)?;
+    let (uidgid, skipped) = read_directory(&path.with_file_name("uidgid.d"));
+    let (service, mut skipped_services) = read_directory(&path.with_file_name("service.d"));
     let files = Files { main, uidgid, service };
     let mut host = host_info::look_up(&Wanted::of(&files));
     // The caller reports a syntax error, which need not wait for the resolver.
     if let Ok(document) = corosync_conf::read(&files, &host) {
-        // In a configuration of 1.x, service.d decides on quorum and encryption.
-        if let Some(why) = skipped_services.first().filter(|_| !document.has_nodelist) {
-            return Err(why.clone());
+        // In a 1.x configuration, service.d decides on quorum and encryption.
+        if !document.has_nodelist && !skipped_services.is_empty() {
+            return Err(ReadError::ServiceFile(skipped_services.remove(0)));
         }
         resolver::resolve_names(&document, &mut host);
     }
-    skipped.extend(skipped_services);
-    let warnings = skipped.iter().map(|why| format!("ignoring {why}")).collect();
+    let skipped = skipped.iter().chain(&skipped_services);
+    let warnings = skipped.map(|error| format!("ignoring {error}")).collect();
     Ok((Reading { files, host, keys_differ: false, key_fingerprint: 0 }, warnings))
 }
 
-/// A file's content, or why not in the system's words.
-fn whole(path: &Path) -> Result<Vec<u8>, String> {
-    let words = |error: std::io::Error| match error.raw_os_error() {
-        Some(errno) => nix::errno::Errno::from_raw(errno).desc().to_owned(),
-        None => error.to_string(),
+/// The regular files of a directory, sorted by name, and an error for each that cannot be read.
+fn read_directory(path: &Path) -> (Vec<SourceFile>, Vec<UnreadablePath>) {
+    let (mut files, mut skipped) = (Vec::new(), Vec::new());
+    let entries = match std::fs::read_dir(path) {
+        Ok(entries) => entries,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return (files, skipped),
+        Err(error) => {
+            let error = UnreadablePath { path: path.to_owned(), cause: Cause::Directory(error) };
+            return (files, vec![error]);
+        }
     };
-    let mut bytes = Vec::new();
-    let file = std::fs::File::open(path).map_err(words)?;
-    file.take(MAX_LEN + 1).read_to_end(&mut bytes).map_err(words)?;
-    match u64::try_from(bytes.len()) {
-        Ok(len) if len <= MAX_LEN => Ok(bytes),
-        _ => Err(format!("the file exceeds the limit of {MAX_LEN} bytes")),
+    for path in entries.flatten().map(|entry| entry.path()).filter(|path| path.is_file()) {
+        match read_file(&path) {
+            Ok(file) => files.push(file),
+            Err(error) => skipped.push(error),
+        }
+    }
+    files.sort_by(|a, b| a.name.cmp(&b.name));
+    (files, skipped)
+}
+
+fn read_file(path: &Path) -> Result<SourceFile, UnreadablePath> {
+    match read_limited(path) {
+        Ok(bytes) => Ok(SourceFile { name: path.display().to_string(), bytes }),
+        Err(cause) => Err(UnreadablePath { path: path.to_owned(), cause }),
     }
 }
 
-/// The regular files of a directory, by name, and a message for each that cannot be read.
-fn folder(path: &Path) -> (Vec<Text>, Vec<String>) {
-    let (mut texts, mut skipped) = (Vec::new(), Vec::new());
-    let entries = match std::fs::read_dir(path) {
-        Ok(entries) => entries,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return (texts, skipped),
-        Err(error) => return (texts, vec![format!("{}: {error}", path.display())]),
-    };
-    for path in entries.flatten().map(|entry| entry.path()).filter(|path| path.is_file()) {
-        match whole(&path) {
-            Ok(bytes) => texts.push(Text { name: path.display().to_string(), bytes }),
-            Err(why) => skipped.push(format!("{}: {why}", path.display())),
-        }
+fn read_limited(path: &Path) -> Result<Vec<u8>, Cause> {
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)?.take(MAX_LEN + 1).read_to_end(&mut bytes)?;
+    match u64::try_from(bytes.len()) {
+        Ok(len) if len <= MAX_LEN => Ok(bytes),
+        _ => Err(Cause::TooLong),
     }
-    texts.sort_by(|a, b| a.name.cmp(&b.name));
-    (texts, skipped)
+}
+
+/// The system's description of an error without its number, as upstream prints it.
+fn strerror(error: &io::Error) -> String {
+    match error.raw_os_error() {
+        Some(errno) => Errno::from_raw(errno).desc().to_owned(),
+        None => error.to_string(),
+    }
 }

@@ -1,4 +1,4 @@
-//! The name, users, groups and interfaces of this machine.
+//! Looks up the name, users, groups and interfaces of this host.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -12,7 +12,7 @@ use nix::unistd::{Group, User};
 
 /// Looks up everything but host names, which [`crate::resolver`] adds. An unknown user or group
 /// is left out, and the parser reports it with its line.
-pub(crate) fn look_up(wanted: &Wanted) -> Host {
+pub(crate) fn look_up(accounts: &Wanted) -> Host {
     let user = |name: &String| {
         let user = User::from_name(name).ok().flatten()?;
         Some((name.clone(), user.uid.as_raw()))
@@ -27,14 +27,14 @@ pub(crate) fn look_up(wanted: &Wanted) -> Host {
             .unwrap_or_default(),
         interfaces: interfaces(),
         addresses: BTreeMap::new(),
-        users: wanted.users.iter().filter_map(user).collect(),
-        groups: wanted.groups.iter().filter_map(group).collect::<BTreeMap<_, _>>(),
+        users: accounts.users.iter().filter_map(user).collect(),
+        groups: accounts.groups.iter().filter_map(group).collect::<BTreeMap<_, _>>(),
         service_manager: service_manager(),
     }
 }
 
-/// What starts and stops services here. invoke-rc.d comes late: a policy may
-/// forbid it what the administrator's file asks for.
+/// Finds the program that starts and stops services. `service` is preferred to `invoke-rc.d`, whose
+/// policy may forbid a start that corosync.conf asks for.
 fn service_manager() -> Option<ServiceManager> {
     let has_systemd = Path::new("/run/systemd/system").is_dir();
     let systemd = ["/usr/bin/systemctl", "/bin/systemctl"].into_iter().filter(|_| has_systemd);
@@ -46,12 +46,12 @@ fn service_manager() -> Option<ServiceManager> {
 
 fn interfaces() -> Vec<Interface> {
     let Ok(all) = getifaddrs() else { return Vec::new() };
-    all.filter_map(|found| interface(&found)).collect()
+    all.filter_map(|entry| interface(&entry)).collect()
 }
 
-fn interface(found: &InterfaceAddress) -> Option<Interface> {
-    let address = ip_of(found.address.as_ref()?)?;
-    let mask = found.netmask.as_ref().and_then(ip_of);
+fn interface(entry: &InterfaceAddress) -> Option<Interface> {
+    let address = ip_of(entry.address.as_ref()?)?;
+    let mask = entry.netmask.as_ref().and_then(ip_of);
     let prefix_len = match mask {
         Some(IpAddr::V4(mask)) => mask.to_bits().leading_ones(),
         Some(IpAddr::V6(mask)) => mask.to_bits().leading_ones(),
@@ -63,7 +63,7 @@ fn interface(found: &InterfaceAddress) -> Option<Interface> {
             }
         }
     };
-    // Names from addresses are asked of no server: a resolver that hangs would
-    // keep the node from starting, and the nodelist is found by addresses too.
+    // There is no reverse lookup, because a resolver that hangs would keep the node from starting.
+    // The local node can be found by its addresses too [CONF-5].
     Some(Interface { address, prefix_len: u8::try_from(prefix_len).ok()?, name: None })
 }

@@ -1,4 +1,5 @@
-//! Encrypts knet's packets between the core and the sockets, and changes the key when the core says so.
+//! Encrypts knet's packets between the core and the sockets, and changes the key at the core's
+//! command.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -13,29 +14,30 @@ use sansio::Mono;
 use sansio::cluster::Node;
 use sansio::edge::{KeyStep, Level};
 
-/// The length of a clear ping, which is most of what a peer with the wrong key sends.
+/// The length of an unencrypted ping. A peer with the wrong key sends little else.
 const PING_LEN: usize = 26;
-/// Only every so many packets is timed for the statistics.
+/// One in this many packets is timed for the statistics.
 const TIMING_INTERVAL: u64 = 16;
 
 /// A key with its algorithms.
 #[derive(Clone)]
-struct Secret {
+struct CryptoKey {
     key: Authkey,
     hash: Hash,
     cipher: Cipher,
 }
 
-/// What the thread that reads the configuration shares with the loop.
+/// The keys, which the thread that reads the configuration shares with the event loop.
 #[derive(Clone)]
 pub(crate) struct KeyStore(Arc<Mutex<StoredKeys>>);
 
 #[derive(Default)]
 struct StoredKeys {
     /// The key that was loaded last.
-    loaded: Option<Secret>,
-    /// The key of the configuration that was read last, which the core may yet refuse.
-    read: Option<Secret>,
+    loaded: Option<CryptoKey>,
+    /// The key of the configuration that was read last. The core may still refuse that
+    /// configuration.
+    read: Option<CryptoKey>,
     nodes: BTreeMap<IpAddr, Node>,
 }
 
@@ -52,8 +54,8 @@ impl KeyStore {
         let mut stored = self.lock();
         let both = stored.loaded.as_ref().zip(key.as_ref());
         let differs = both.is_some_and(|(old, new)| !old.key.is_same(new));
-        let secret = key.zip(crate::protection::algorithms(config));
-        stored.read = secret.map(|(key, (hash, cipher))| Secret { key, hash, cipher });
+        let new = key.zip(crate::protection::algorithms(config));
+        stored.read = new.map(|(key, (hash, cipher))| CryptoKey { key, hash, cipher });
         let members = config.links.iter().flat_map(|link| &link.members);
         stored.nodes = members.map(|member| (member.address, member.node)).collect();
         differs
@@ -70,7 +72,7 @@ impl KeyStore {
     }
 }
 
-/// The protection of knet's links. It is there in clear text too, because a reload can add a key.
+/// The protection of knet's links. It also exists without a key, because a reload can add one.
 pub(crate) struct KnetProtection {
     store: KeyStore,
     keyring: Keyring<KnetEnvelope>,
@@ -80,7 +82,7 @@ pub(crate) struct KnetProtection {
     sent: CryptStats,
     received: CryptStats,
     overhead_bytes: u64,
-    is_mute: bool,
+    has_logged_seal_failure: bool,
 }
 
 impl KnetProtection {
@@ -93,7 +95,7 @@ impl KnetProtection {
             sent: CryptStats::default(),
             received: CryptStats::default(),
             overhead_bytes: 0,
-            is_mute: false,
+            has_logged_seal_failure: false,
         }
     }
 
@@ -144,7 +146,7 @@ impl host::Protection for KnetProtection {
     fn seal(&mut self, clear: &[u8]) -> Option<Vec<u8>> {
         let Some(envelope) = self.keyring.current() else { return Some(clear.to_vec()) };
         let sealed = self.sent.measure(|| envelope.seal(clear));
-        if sealed.is_none() && !std::mem::replace(&mut self.is_mute, true) {
+        if sealed.is_none() && !std::mem::replace(&mut self.has_logged_seal_failure, true) {
             let text = "Cannot encrypt outgoing packets, so none are sent: the system provides no \
                         random numbers";
             host::log::say("KNET", Level::Error, text);
@@ -156,7 +158,8 @@ impl host::Protection for KnetProtection {
         let is_encrypting = self.keyring.current().is_some();
         let opened = self.keyring.open(|envelope| match envelope {
             Some(envelope) => self.received.measure(|| envelope.open(datagram)),
-            // Without any key, the core explains what it cannot read.
+            // If no key is configured, every packet is passed on, and the core logs those that it
+            // cannot decode.
             None => (!is_encrypting || knet::is_clear_packet(datagram)).then(|| datagram.to_vec()),
         });
         if opened.is_none() {
@@ -207,13 +210,13 @@ impl CryptStats {
         Some(result)
     }
 
-    fn counters(&self, way: &str) -> [(String, u64); 4] {
+    fn counters(&self, direction: &str) -> [(String, u64); 4] {
         let values = [
             ("packets", self.packets),
             ("time_min", self.min_ns.unwrap_or(u64::MAX)),
             ("time_max", self.max_ns),
             ("time_ave", self.total_ns / self.samples.max(1)),
         ];
-        values.map(|(name, value)| (format!("knet.handle.{way}_crypt_{name}"), value))
+        values.map(|(name, value)| (format!("knet.handle.{direction}_crypt_{name}"), value))
     }
 }

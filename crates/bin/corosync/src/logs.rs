@@ -1,4 +1,4 @@
-//! The logging section, as the driver's sinks.
+//! Converts the `logging` section into the driver's log sinks.
 
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;
@@ -6,47 +6,47 @@ use std::path::PathBuf;
 use std::{fmt, io};
 
 use corosync_conf::Keys;
-use corosync_conf::logging::{Debug, Logger, Logging, Priority, Timestamp};
+use corosync_conf::logging::{DebugLevel, Logger, Logging, LoggingError, Priority, Timestamp};
 use host::log::{self, Logs, SinkConfig, Target};
 use membership::{LogSettings, Reading};
 use nix::errno::Errno;
 use sansio::edge::Level;
+use sansio::wire::Malformed;
 
 const SYSLOG: &str = "/dev/log";
 const LOGFILE_MODE: u32 = 0o660;
 
-/// The kinds of sink: a part of the daemon may have one of its own.
+/// The destinations that the section can enable, for the daemon and for each subsystem.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum Destination {
     Stderr,
     Syslog,
     File,
 }
 
-/// The sinks of a configuration: those of the daemon, and those of parts that
-/// log elsewhere.
+/// The daemon's sinks, and one for each subsystem that logs to a different file or facility.
 pub(crate) fn sinks(logging: &Logging, foreground: bool) -> Vec<SinkConfig> {
     let mut sinks: Vec<SinkConfig> = Vec::new();
-    for kind in [Kind::Stderr, Kind::Syslog, Kind::File] {
-        let is_possible = kind != Kind::Stderr || foreground;
+    for destination in [Destination::Stderr, Destination::Syslog, Destination::File] {
+        let is_possible = destination != Destination::Stderr || foreground;
         let main = &logging.main;
-        let (own, own_target) = (level(main, kind), target(main, kind));
-        let mut sink = SinkConfig::new(name(kind), own_target, own.filter(|_| is_possible));
-        for (part, logger) in logging.subsystems.iter().filter(|_| is_possible) {
+        let main_level = level(main, destination).filter(|_| is_possible);
+        let mut sink = SinkConfig::new(name(destination), target(main, destination), main_level);
+        for (subsystem, logger) in logging.subsystems.iter().filter(|_| is_possible) {
             let logger = inherited(logger, main);
-            let (level, target) = (level(&logger, kind), target(&logger, kind));
+            let (level, target) = (level(&logger, destination), target(&logger, destination));
             if target == sink.target {
-                sink.parts.insert(part.clone(), level);
+                sink.parts.insert(subsystem.clone(), level);
                 continue;
             }
-            sink.parts.insert(part.clone(), None);
+            sink.parts.insert(subsystem.clone(), None);
             let other = sinks.iter_mut().find(|other| other.target == target);
             match other {
-                Some(other) => drop(other.parts.insert(part.clone(), level)),
+                Some(other) => drop(other.parts.insert(subsystem.clone(), level)),
                 None => {
-                    let name = format!("{}-{part}", name(kind));
+                    let name = format!("{}-{subsystem}", name(destination));
                     let mut own = SinkConfig::new(name, target, None);
-                    own.parts.insert(part.clone(), level);
+                    own.parts.insert(subsystem.clone(), level);
                     sinks.push(own);
                 }
             }
@@ -57,7 +57,7 @@ pub(crate) fn sinks(logging: &Logging, foreground: bool) -> Vec<SinkConfig> {
     sinks
 }
 
-/// What a part does not say is as the daemon has it, except for debugging.
+/// A subsystem inherits every setting that it does not have, except `debug`.
 fn inherited(logger: &Logger, main: &Logger) -> Logger {
     Logger {
         to_stderr: logger.to_stderr.or(main.to_stderr),
@@ -71,48 +71,48 @@ fn inherited(logger: &Logger, main: &Logger) -> Logger {
     }
 }
 
-fn name(kind: Kind) -> &'static str {
-    match kind {
-        Kind::Stderr => "stderr",
-        Kind::Syslog => "syslog",
-        Kind::File => "logfile",
+fn name(destination: Destination) -> &'static str {
+    match destination {
+        Destination::Stderr => "stderr",
+        Destination::Syslog => "syslog",
+        Destination::File => "logfile",
     }
 }
 
-fn target(logger: &Logger, kind: Kind) -> Target {
-    match kind {
-        Kind::Stderr => Target::Stderr,
-        Kind::Syslog => {
+fn target(logger: &Logger, destination: Destination) -> Target {
+    match destination {
+        Destination::Stderr => Target::Stderr,
+        Destination::Syslog => {
             let facility = logger.syslog_facility.as_deref();
             let facility = facility.and_then(log::facility).unwrap_or(log::DAEMON);
             Target::Syslog { socket: SYSLOG.into(), facility }
         }
-        Kind::File => {
+        Destination::File => {
             let path = logger.logfile.as_deref().unwrap_or_default();
             Target::File { path: path.into(), mode: LOGFILE_MODE }
         }
     }
 }
 
-fn level(logger: &Logger, kind: Kind) -> Option<Level> {
-    let (is_on, priority) = match kind {
-        Kind::Stderr => (logger.to_stderr, logger.logfile_priority),
-        Kind::Syslog => (logger.to_syslog, logger.syslog_priority),
-        Kind::File => (logger.to_logfile, logger.logfile_priority),
+fn level(logger: &Logger, destination: Destination) -> Option<Level> {
+    let (is_on, priority) = match destination {
+        Destination::Stderr => (logger.to_stderr, logger.logfile_priority),
+        Destination::Syslog => (logger.to_syslog, logger.syslog_priority),
+        Destination::File => (logger.to_logfile, logger.logfile_priority),
     };
-    // There is no file that it would go to by itself.
-    let is_on = is_on.filter(|_| kind != Kind::File || logger.logfile.is_some());
+    // There is no default log file.
+    let is_on = is_on.filter(|_| destination != Destination::File || logger.logfile.is_some());
     if is_on != Some(true) {
         return None;
     }
     match logger.debug {
-        Debug::Off => priority.map_or(Some(Level::Info), of_priority),
-        Debug::On => Some(Level::Debug),
-        Debug::Trace => Some(Level::Trace),
+        DebugLevel::Off => priority.map_or(Some(Level::Info), of_priority),
+        DebugLevel::On => Some(Level::Debug),
+        DebugLevel::Trace => Some(Level::Trace),
     }
 }
 
-/// A process that logs by a section.
+/// The driver's settings, with nothing but the logs configured.
 pub(crate) fn process(logging: &Logging, foreground: bool) -> host::Config {
     let mut process = host::Config::new("corosync");
     process.logs = sinks(logging, foreground);
@@ -154,24 +154,34 @@ pub(crate) fn unopenable_files(process: &host::Config) -> Vec<LogFileError> {
     errors.collect()
 }
 
-/// A process whose files cannot be read: to standard error and syslog.
-pub(crate) fn unset() -> host::Config {
+/// Logs to standard error and syslog. This is used when the `logging` section is not available.
+pub(crate) fn default_logs() -> host::Config {
     process(&Logging::of_keys(&Keys::default()).unwrap_or_default(), true)
 }
 
-/// A process whose files are refused: as far as they say where it logs.
-pub(crate) fn of_refused(reading: &Reading) -> host::Config {
+/// The logs for reporting an invalid configuration: those of its `logging` section if that is
+/// valid, and otherwise the defaults.
+pub(crate) fn for_invalid_config(reading: &Reading) -> host::Config {
     let document = corosync_conf::read(&reading.files, &reading.host);
     let logging = document.and_then(|document| Logging::of(&document));
-    logging.map_or_else(|_| unset(), |logging| process(&logging, true))
+    logging.map_or_else(|_| default_logs(), |logging| process(&logging, true))
 }
 
-/// Sets the running logs by the section as it stands in the map.
-pub(crate) fn set(running: &Logs, settings: &[u8], foreground: bool) -> Result<(), String> {
-    let settings = LogSettings::decode(settings).map_err(|why| why.to_string())?;
-    let logging = settings.logging()?;
+/// Reconfigures the logs of the running daemon. `settings` are the core's encoded [`LogSettings`].
+pub(crate) fn set(running: &Logs, settings: &[u8], foreground: bool) -> Result<(), SetLogsError> {
+    let logging = LogSettings::decode(settings)?.logging()?;
     let form = log::Form::Corosync(timestamp(&logging));
-    running.configure(&sinks(&logging, foreground), form).map_err(|why| why.to_string())
+    Ok(running.configure(&sinks(&logging, foreground), form)?)
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SetLogsError {
+    #[error(transparent)]
+    Malformed(#[from] Malformed),
+    #[error(transparent)]
+    Invalid(#[from] LoggingError),
+    #[error(transparent)]
+    Sink(#[from] io::Error),
 }
 
 fn of_priority(priority: Priority) -> Option<Level> {
@@ -193,8 +203,8 @@ pub(crate) fn timestamp(logging: &Logging) -> log::Timestamp {
     }
 }
 
-/// The first lines; tools find the start of a life by the first.
-pub(crate) fn say_start(logs: &Logs, warnings: &[String], notices: &[String]) {
+/// Logs the first lines of a run. Tools recognize a start of the daemon by the first one.
+pub(crate) fn log_startup(logs: &Logs, warnings: &[String], notices: &[String]) {
     let version = env!("CARGO_PKG_VERSION");
     let text = format!("Corosync Cluster Engine 3.1.7 (Systole {version}) starting up");
     logs.say("MAIN", Level::Notice, &text);

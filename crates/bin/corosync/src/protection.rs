@@ -1,14 +1,17 @@
-//! Keys for the datagrams: read at the start, put between the driver's sockets
-//! and the core. The driver shows the core what was refused, as `stats.crypto.*`. A cluster that is to be protected never runs in clear.
+//! Loads the crypto key, and protects the datagrams of udp and udpu between the sockets and the
+//! core.
+//!
+//! The driver reports the refused datagrams to the core, which shows them as `stats.crypto.*`. If
+//! the configuration asks for protection, the daemon never falls back to clear text.
 
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use corosync_conf::Config;
 use corosync_conf::secrets::KeySource;
 use corosync_conf::totem::{Cipher, Hash};
-use crypto::authkey::Loaded;
+use crypto::authkey::{KeyError, Loaded};
 use crypto::envelope::Envelope;
 use crypto::shield::Shield;
 use crypto::{Authkey, suite};
@@ -17,63 +20,87 @@ use nix::unistd::User;
 use sansio::Mono;
 use sansio::edge::Level;
 
-/// Who may own the key beside root.
-const OWNER: &str = "hacluster";
+use crate::state_file::{self, StateFileError};
+
+/// The user that may own the key file, besides root.
+const CLUSTER_USER: &str = "hacluster";
 const STATE_MODE: u32 = 0o600;
 
-/// The key that a configuration asks for; None when it asks for none.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum LoadKeyError {
+    #[error("crypto_hash requires a key: set totem.keyfile or totem.key")]
+    NotConfigured,
+    #[error(transparent)]
+    Unusable(#[from] KeyError),
+}
+
+/// Why udp or udpu cannot be protected.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ProtectionError {
+    #[error(transparent)]
+    Read(#[from] StateFileError),
+    #[error(
+        "{} is damaged ({source}): check that this node's clock is correct, then remove the \
+         file. Peers drop packets from a node whose start time has gone backwards",
+        path.display()
+    )]
+    Damaged { path: PathBuf, source: Box<dyn std::error::Error + Send + Sync> },
+    #[error("cannot write {}: {source}", path.display())]
+    Write { path: PathBuf, source: std::io::Error },
+    #[error("cannot use the key because crypto_hash is none")]
+    NoHash,
+}
+
+/// Loads the key that a configuration names. `None` if it needs no key.
 ///
 /// # Errors
-/// There is none that can be used: nothing may start.
-pub(crate) fn key(config: &Config) -> Result<Option<Loaded>, String> {
+/// The key is missing or unusable, so the daemon must not start.
+pub(crate) fn load_key(config: &Config) -> Result<Option<Loaded>, LoadKeyError> {
     let protection = &config.totem.protection;
     let loaded = match &protection.key {
         None if protection.hash == Hash::None => return Ok(None),
-        None => return Err("crypto_hash requires a key: set totem.keyfile or totem.key".into()),
+        None => return Err(LoadKeyError::NotConfigured),
         Some(KeySource::Inline(bytes)) => Authkey::from_bytes(bytes)
             .map(|key| Loaded { warning: key.weakness(Path::new("totem.key")), key }),
         Some(KeySource::File(name)) => Authkey::load(Path::new(name), cluster_uid()),
     };
-    loaded.map(Some).map_err(|why| why.to_string())
+    Ok(Some(loaded?))
 }
 
 pub(crate) fn cluster_uid() -> Option<u32> {
-    User::from_name(OWNER).ok().flatten().map(|user| user.uid.as_raw())
+    User::from_name(CLUSTER_USER).ok().flatten().map(|user| user.uid.as_raw())
 }
 
-/// The links of this node under its key.
-pub(crate) struct Protected {
+/// The protection of udp and udpu.
+pub(crate) struct UdpProtection {
     shield: Shield,
     overhead: u32,
-    is_mute: bool,
+    has_logged_seal_failure: bool,
 }
 
-/// Begins a life of this node, whose start is on disk when this returns
-/// [CRYPT-6].
+/// Begins a new incarnation of this node. Its start time is on disk when this returns [CRYPT-6].
 ///
 /// # Errors
-/// It cannot be kept: nothing may be sent.
-pub(crate) fn begin(config: &Config, key: &Authkey, state: &Path) -> Result<Protected, String> {
+/// The start time cannot be stored, so no datagram may be sent.
+pub(crate) fn begin(
+    config: &Config,
+    key: &Authkey,
+    state: &Path,
+) -> Result<UdpProtection, ProtectionError> {
     let node = config.local.node;
     let name = datagram_guard::start_file(node);
     let path = state.join(&name);
     let clock = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
-    let damaged = |why| {
-        format!(
-            "{} is damaged ({why}): check that this node's clock is correct, then remove the \
-             file. Peers drop packets from a node whose start time has gone backwards",
-            path.display()
-        )
-    };
-    let stored = crate::stored(&path)?;
+    let stored = state_file::read(&path)?;
     let clock = u64::try_from(clock).unwrap_or(u64::MAX - 1);
-    let life = Life::begin(node, stored.as_deref(), clock).map_err(damaged)?;
-    host::replace_durably(state, &name, STATE_MODE, &life.bytes())
-        .map_err(|why| format!("cannot write {}: {why}", path.display()))?;
-    let envelope = envelope(config, key).ok_or("cannot use the key because crypto_hash is none")?;
+    let incarnation = Life::begin(node, stored.as_deref(), clock)
+        .map_err(|error| ProtectionError::Damaged { path: path.clone(), source: error.into() })?;
+    host::replace_durably(state, &name, STATE_MODE, &incarnation.bytes())
+        .map_err(|source| ProtectionError::Write { path, source })?;
+    let envelope = envelope(config, key).ok_or(ProtectionError::NoHash)?;
     let overhead = u32::try_from(envelope.overhead_max()).unwrap_or(u32::MAX);
-    let shield = Shield::new(envelope, life.is_stored(), config.local.address);
-    Ok(Protected { shield, overhead, is_mute: false })
+    let shield = Shield::new(envelope, incarnation.is_stored(), config.local.address);
+    Ok(UdpProtection { shield, overhead, has_logged_seal_failure: false })
 }
 
 fn envelope(config: &Config, key: &Authkey) -> Option<Envelope> {
@@ -99,17 +126,17 @@ pub(crate) fn algorithms(config: &Config) -> Option<(suite::Hash, suite::Cipher)
     Some((hash, cipher))
 }
 
-impl Protected {
-    /// By how many bytes a datagram becomes longer at most.
+impl UdpProtection {
+    /// The largest number of bytes that protection adds to a datagram.
     pub(crate) fn overhead(&self) -> u32 {
         self.overhead
     }
 }
 
-impl host::Protection for Protected {
+impl host::Protection for UdpProtection {
     fn seal(&mut self, clear: &[u8]) -> Option<Vec<u8>> {
         let sealed = self.shield.seal(clear);
-        if sealed.is_none() && !std::mem::replace(&mut self.is_mute, true) {
+        if sealed.is_none() && !std::mem::replace(&mut self.has_logged_seal_failure, true) {
             let text = "Cannot protect outgoing packets, so none are sent: the system provides no \
                         random numbers, or the packet counter is exhausted. Restart corosync";
             host::log::say("TOTEM", Level::Error, text);

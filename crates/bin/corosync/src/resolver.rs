@@ -53,13 +53,13 @@ fn in_parallel(
     let (sender, answers) = mpsc::channel();
     for name in names {
         let (sender, name) = (sender.clone(), name.clone());
-        let ask = move || {
+        let resolve = move || {
             let found = lookup(&name, family);
             // The receiver is gone once the local node has been found.
             let _ = sender.send((name, found));
         };
-        if std::thread::Builder::new().name("resolver".into()).spawn(ask.clone()).is_err() {
-            ask();
+        if std::thread::Builder::new().name("resolver".into()).spawn(resolve.clone()).is_err() {
+            resolve();
         }
     }
     answers

@@ -1,4 +1,4 @@
-//! The daemon's datagram sockets, in the order that the core numbers them.
+//! Creates the daemon's UDP sockets, in the order in which the core numbers them.
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr, SocketAddrV6, UdpSocket};
@@ -13,105 +13,130 @@ use nix::net::if_::InterfaceFlags;
 use nix::sys::socket::{setsockopt, sockopt};
 use socket2::{Domain, Protocol, Socket, Type};
 
-/// What the kernel keeps for a daemon that is not looking.
+/// The kernel's buffers, which hold the datagrams that arrive while the daemon is busy.
 const BUFFER_BYTES: usize = 8 * 65_536;
 /// Room for a whole window of the largest messages, as with libknet.
 const KNET_BUFFER_BYTES: usize = 8 << 20;
 /// `IPTOS_LOWDELAY`, which libknet sets too.
 const LOW_DELAY: u32 = 0x10;
-/// `TC_PRIO_INTERACTIVE`: the token passes bulk traffic in the interface's queue, as upstream's does.
+/// `TC_PRIO_INTERACTIVE`: the token passes bulk traffic in the interface's queue, as upstream's
+/// does.
 const TRAFFIC_PRIORITY: i32 = 6;
 
-/// The network of this configuration: there when its address is that of an
-/// interface which is up. Knet's links do not depend on that.
+/// Why the network cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NetworkError {
+    #[error("cannot list the network interfaces: {0}")]
+    ListInterfaces(nix::Error),
+    #[error("no interface has the address {0}")]
+    NoInterface(IpAddr),
+    #[error("the interface with the address {0} is down")]
+    InterfaceDown(IpAddr),
+    #[error("the address {0} has not passed duplicate address detection")]
+    Tentative(IpAddr),
+    #[error("No interfaces defined")]
+    NoLink,
+    #[error("transport udp needs a multicast address")]
+    NoMulticastAddress,
+    #[error("Cannot bind {0}: Address already in use")]
+    InUse(SocketAddr),
+    #[error("Cannot bind {address}: {source}")]
+    Bind { address: SocketAddr, source: std::io::Error },
+}
+
+/// How the driver checks and binds the network. With udp and udpu, the network is up if an
+/// interface that is up has the node's address. Knet's sockets do not depend on that.
 pub(crate) fn network(config: &Config) -> host::Network {
     let (address, config) = (config.local.address, config.clone());
     let is_knet = config.totem.transport == Transport::Knet;
     host::Network {
-        is_there: Arc::new(move || if is_knet { Ok(()) } else { is_there(address) }),
+        is_there: Arc::new(move || {
+            if is_knet { Ok(()) } else { check_interface(address).map_err(|it| it.to_string()) }
+        }),
         interface: Arc::new(move || interface_of(address).ok().filter(|_| !is_knet)),
-        bind: Arc::new(move || bind(&config)),
+        bind: Arc::new(move || bind(&config).map_err(|it| it.to_string())),
     }
 }
 
-fn is_there(address: IpAddr) -> Result<(), String> {
-    let all = nix::ifaddrs::getifaddrs()
-        .map_err(|why| format!("cannot list the network interfaces: {why}"))?;
-    let here = all.filter(|found| address_of(found) == Some(address)).collect::<Vec<_>>();
-    match here.iter().any(|found| found.flags.contains(InterfaceFlags::IFF_UP)) {
+fn check_interface(address: IpAddr) -> Result<(), NetworkError> {
+    let entries = nix::ifaddrs::getifaddrs().map_err(NetworkError::ListInterfaces)?;
+    let matching = entries.filter(|entry| address_of(entry) == Some(address)).collect::<Vec<_>>();
+    match matching.iter().any(|entry| entry.flags.contains(InterfaceFlags::IFF_UP)) {
         true => check_not_tentative(address),
-        false if here.is_empty() => Err(format!("no interface has the address {address}")),
-        false => Err(format!("the interface with the address {address} is down")),
+        false if matching.is_empty() => Err(NetworkError::NoInterface(address)),
+        false => Err(NetworkError::InterfaceDown(address)),
     }
 }
 
 /// An IPv6 address cannot be bound until duplicate address detection has completed, which takes
 /// a second or two after boot. Other errors are left to the real bind, which reports them.
-fn check_not_tentative(address: IpAddr) -> Result<(), String> {
+fn check_not_tentative(address: IpAddr) -> Result<(), NetworkError> {
     if address.is_ipv4() {
         return Ok(());
     }
     match UdpSocket::bind(scoped(address, 0, address)) {
         Err(error) if error.kind() == ErrorKind::AddrNotAvailable => {
-            Err(format!("the address {address} has not passed duplicate address detection"))
+            Err(NetworkError::Tentative(address))
         }
         _ => Ok(()),
     }
 }
 
-/// `address` with the interface that has the address `own`, if it is link-local and so needs one.
-/// A socket that is bound to it also sends by that interface.
-fn scoped(address: IpAddr, port: u16, own: IpAddr) -> SocketAddr {
+/// Adds a scope to `address` if it is link-local: the interface that has the address `local`. A
+/// socket that is bound to the result also sends through that interface.
+fn scoped(address: IpAddr, port: u16, local: IpAddr) -> SocketAddr {
     let is_link_local_group = |first: u16| first & 0xff0f == 0xff02;
     match address {
         IpAddr::V6(v6) if v6.is_unicast_link_local() || is_link_local_group(v6.segments()[0]) => {
-            SocketAddrV6::new(v6, port, 0, interface_of(own).unwrap_or(0)).into()
+            SocketAddrV6::new(v6, port, 0, interface_of(local).unwrap_or(0)).into()
         }
         _ => SocketAddr::new(address, port),
     }
 }
 
-fn address_of(found: &InterfaceAddress) -> Option<IpAddr> {
-    host::lookup::ip_of(found.address.as_ref()?)
+fn address_of(entry: &InterfaceAddress) -> Option<IpAddr> {
+    host::lookup::ip_of(entry.address.as_ref()?)
 }
 
-/// Binds what the transport needs: for udpu one socket; for udp those for the
-/// token, for sending to all, and for receiving that. The core binds knet's links itself.
-fn bind(config: &Config) -> Result<Vec<UdpSocket>, String> {
-    let link = config.links.first().ok_or("No interfaces defined")?;
+/// Binds one socket for udpu, and three for udp: for unicast, for sending multicast and for
+/// receiving multicast. With knet, the core has the links bound later.
+fn bind(config: &Config) -> Result<Vec<UdpSocket>, NetworkError> {
+    let link = config.links.first().ok_or(NetworkError::NoLink)?;
     let address = config.local.address;
     let token = scoped(address, link.port, address);
     match config.totem.transport {
         Transport::Knet => check_knet_links(config).map(|()| Vec::new()),
-        Transport::Udpu => Ok(vec![bound(token, |_| Ok(()))?]),
+        Transport::Udpu => Ok(vec![bind_socket(token, |_| Ok(()))?]),
         Transport::Udp => {
-            let all = link.multicast.ok_or("transport udp needs a multicast address")?;
+            let group = link.multicast.ok_or(NetworkError::NoMulticastAddress)?;
             let from = scoped(address, link.port.wrapping_sub(1), address);
             Ok(vec![
-                bound(token, |_| Ok(()))?,
-                bound(from, |socket| prepare_sending(socket, address, link))?,
-                bound(scoped(all, link.port, address), |socket| join(socket, all, address, link))?,
+                bind_socket(token, |_| Ok(()))?,
+                bind_socket(from, |socket| prepare_sending(socket, address, link))?,
+                bind_socket(scoped(group, link.port, address), |socket| {
+                    join_group(socket, group, address, link)
+                })?,
             ])
         }
     }
 }
 
 /// Fails if another program has the port of a knet link, so that the daemon does not start.
-fn check_knet_links(config: &Config) -> Result<(), String> {
-    let own = |link: &Link| Some(SocketAddr::new(link.address_of(config.local.node)?, link.port));
-    let taken = |address: &SocketAddr| {
+fn check_knet_links(config: &Config) -> Result<(), NetworkError> {
+    let local = |link: &Link| Some(SocketAddr::new(link.address_of(config.local.node)?, link.port));
+    let is_in_use = |address: &SocketAddr| {
         UdpSocket::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
     };
-    match config.links.iter().filter_map(own).find(taken) {
-        Some(address) => Err(format!("Cannot bind {address}: Address already in use")),
+    match config.links.iter().filter_map(local).find(is_in_use) {
+        Some(address) => Err(NetworkError::InUse(address)),
         None => Ok(()),
     }
 }
 
 /// The socket of a knet link. It can be bound while its interface is down, and it never fragments
 /// a packet, because knet finds the MTU itself.
-pub(crate) fn bind_knet_link(address: SocketAddr) -> Result<UdpSocket, String> {
-    bound(scoped(address.ip(), address.port(), address.ip()), |socket| {
+pub(crate) fn bind_knet_link(address: SocketAddr) -> Result<UdpSocket, NetworkError> {
+    bind_socket(scoped(address.ip(), address.port(), address.ip()), |socket| {
         // Without CAP_NET_ADMIN, the system's limits apply.
         setsockopt(socket, sockopt::RcvBufForce, &KNET_BUFFER_BYTES)
             .or_else(|_| setsockopt(socket, sockopt::RcvBuf, &KNET_BUFFER_BYTES))?;
@@ -128,10 +153,10 @@ pub(crate) fn bind_knet_link(address: SocketAddr) -> Result<UdpSocket, String> {
     })
 }
 
-fn bound(
+fn bind_socket(
     address: SocketAddr,
     prepare: impl FnOnce(&Socket) -> std::io::Result<()>,
-) -> Result<UdpSocket, String> {
+) -> Result<UdpSocket, NetworkError> {
     let make = || {
         let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
         if address.is_ipv6() {
@@ -145,49 +170,49 @@ fn bound(
         socket.bind(&address.into())?;
         Ok(UdpSocket::from(socket))
     };
-    make().map_err(|error: std::io::Error| format!("Cannot bind {address}: {error}"))
+    make().map_err(|source| NetworkError::Bind { address, source })
 }
 
-fn prepare_sending(socket: &Socket, own: IpAddr, link: &Link) -> std::io::Result<()> {
+fn prepare_sending(socket: &Socket, local: IpAddr, link: &Link) -> std::io::Result<()> {
     socket.set_reuse_address(true)?;
     if link.is_broadcast {
         return socket.set_broadcast(true);
     }
-    match own {
-        IpAddr::V4(own) => {
+    match local {
+        IpAddr::V4(local) => {
             socket.set_multicast_loop_v4(false)?;
             socket.set_multicast_ttl_v4(link.ttl.into())?;
-            socket.set_multicast_if_v4(&own)
+            socket.set_multicast_if_v4(&local)
         }
         IpAddr::V6(_) => {
             socket.set_multicast_loop_v6(false)?;
             socket.set_multicast_hops_v6(link.ttl.into())?;
-            socket.set_multicast_if_v6(interface_of(own)?)
+            socket.set_multicast_if_v6(interface_of(local)?)
         }
     }
 }
 
-fn join(socket: &Socket, all: IpAddr, own: IpAddr, link: &Link) -> std::io::Result<()> {
+fn join_group(socket: &Socket, group: IpAddr, local: IpAddr, link: &Link) -> std::io::Result<()> {
     socket.set_reuse_address(true)?;
     if link.is_broadcast {
         return socket.set_broadcast(true);
     }
-    match (all, own) {
-        (IpAddr::V4(all), IpAddr::V4(own)) => socket.join_multicast_v4(&all, &own),
-        (IpAddr::V6(all), own) => socket.join_multicast_v6(&all, interface_of(own)?),
+    match (group, local) {
+        (IpAddr::V4(group), IpAddr::V4(local)) => socket.join_multicast_v4(&group, &local),
+        (IpAddr::V6(group), local) => socket.join_multicast_v6(&group, interface_of(local)?),
         (IpAddr::V4(_), IpAddr::V6(_)) => {
             Err(std::io::Error::other("the multicast address is IPv4, but the node's is IPv6"))
         }
     }
 }
 
-/// The kernel's number of the interface that has an address.
+/// The kernel's index of the interface that has an address.
 fn interface_of(address: IpAddr) -> std::io::Result<u32> {
-    let mut all = nix::ifaddrs::getifaddrs()?;
-    let found = all.find(|found| address_of(found) == Some(address));
-    let found =
-        found.ok_or_else(|| std::io::Error::other("no interface has this node's address"))?;
-    Ok(nix::net::if_::if_nametoindex(found.interface_name.as_str())?)
+    let mut entries = nix::ifaddrs::getifaddrs()?;
+    let entry = entries.find(|entry| address_of(entry) == Some(address));
+    let entry =
+        entry.ok_or_else(|| std::io::Error::other("no interface has this node's address"))?;
+    Ok(nix::net::if_::if_nametoindex(entry.interface_name.as_str())?)
 }
 
 #[cfg(test)]
@@ -196,7 +221,7 @@ mod tests {
 
     #[test]
     fn sockets_have_the_interactive_traffic_priority() {
-        let socket = bound(([127, 0, 0, 1], 0).into(), |_| Ok(())).unwrap();
+        let socket = bind_socket(([127, 0, 0, 1], 0).into(), |_| Ok(())).unwrap();
         assert_eq!(nix::sys::socket::getsockopt(&socket, sockopt::Priority), Ok(6));
     }
 }

@@ -10,8 +10,8 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
+use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
-use std::{fmt, io};
 
 use host::{Filtered, RequestFilter};
 use nix::fcntl::OFlag;
@@ -26,17 +26,17 @@ const EXECUTE: i32 = 11;
 const PATH_PREFIX: &str = "/dev/shm/corosync_zerocopy-";
 /// The handle is a `uint64_t` after an `int`.
 const HANDLE_OFFSET: u64 = align_of::<u64>() as u64;
-/// Where the multicast request starts to look like the body of an ordinary one.
+/// The offset from which the file has the layout of an ordinary multicast request's body.
 const BODY_OFFSET: u64 = HANDLE_OFFSET + 8 + 16;
-/// The part of that body before the message, and the place of the message length in it.
+/// The length of that body's header, and the offset of the message length in it.
 const BODY_HEADER_LEN: usize = 24;
 const LENGTH_OFFSET: usize = 16;
 
 /// The largest message that libcpg itself sends in one piece.
-const MESSAGE_BYTES_MAX: usize = (1 << 20) - 1024;
-const BUFFERS_PER_CONNECTION: usize = 1024;
-const BYTES_PER_CONNECTION: u64 = 2 << 30;
-const BUFFERS_IN_TOTAL: usize = 4096;
+const MAX_MESSAGE_BYTES: usize = (1 << 20) - 1024;
+const MAX_BUFFERS_PER_CONNECTION: usize = 1024;
+const MAX_BYTES_PER_CONNECTION: u64 = 2 << 30;
+const MAX_BUFFERS: usize = 4096;
 
 /// The buffers of all cpg clients.
 pub(crate) struct ZeroCopy {
@@ -95,10 +95,10 @@ impl ZeroCopy {
         // The file is unlinked before the limits are checked, because libcpg never removes it.
         let buffer = take_file(path, client.peer.uid)?;
         let bytes: u64 = client.buffers.values().map(|buffer| buffer.len).sum();
-        if client.buffers.len() >= BUFFERS_PER_CONNECTION {
+        if client.buffers.len() >= MAX_BUFFERS_PER_CONNECTION {
             return Err(BufferError::TooManyBuffers);
         }
-        if bytes.saturating_add(buffer.len) > BYTES_PER_CONNECTION {
+        if bytes.saturating_add(buffer.len) > MAX_BYTES_PER_CONNECTION {
             return Err(BufferError::TooManyBytes);
         }
         let limit = total_limit();
@@ -128,7 +128,7 @@ impl ZeroCopy {
         // The length is read once, from the copy, so the client cannot change it after the check.
         let len = bytes_at(&body, LENGTH_OFFSET).map(u32::from_ne_bytes);
         let len = len.and_then(|len| usize::try_from(len).ok());
-        let len = len.filter(|len| *len <= MESSAGE_BYTES_MAX).ok_or(BufferError::TooLong)?;
+        let len = len.filter(|len| *len <= MAX_MESSAGE_BYTES).ok_or(BufferError::TooLong)?;
         body.resize(BODY_HEADER_LEN + len, 0);
         file.read_exact_at(&mut body[BODY_HEADER_LEN..], BODY_OFFSET + BODY_HEADER_LEN as u64)?;
         Ok(body)
@@ -149,7 +149,7 @@ impl ZeroCopy {
 /// Each buffer takes a file descriptor, and most of those must remain for connections.
 fn total_limit() -> usize {
     let open_files = getrlimit(Resource::RLIMIT_NOFILE).map_or(0, |(soft, _)| soft);
-    usize::try_from(open_files / 4).unwrap_or(usize::MAX).min(BUFFERS_IN_TOTAL)
+    usize::try_from(open_files / 4).unwrap_or(usize::MAX).min(MAX_BUFFERS)
 }
 
 /// Accepts only the names that libcpg makes, so a request cannot reach any other file.
@@ -189,21 +189,32 @@ const CS_ERR_NO_RESOURCES: i32 = 18;
 const CS_ERR_TOO_BIG: i32 = 26;
 
 /// Why a zero-copy request is refused.
+#[derive(Debug, thiserror::Error)]
 enum BufferError {
+    #[error("its buffer is not named {PATH_PREFIX}XXXXXX")]
     BadPath,
+    #[error("its buffer is not a regular file with one link, owned by the client's user")]
     NotOwnFile,
+    #[error("this connection has no such buffer")]
     UnknownBuffer,
+    #[error("the limit is {MAX_MESSAGE_BYTES} bytes per message")]
     TooLong,
+    #[error("the limit is {MAX_BUFFERS_PER_CONNECTION} buffers per connection")]
     TooManyBuffers,
+    #[error("the limit is {MAX_BYTES_PER_CONNECTION} bytes of buffers per connection")]
     TooManyBytes,
+    #[error("the limit is {0} buffers for all clients")]
     TooManyInTotal(usize),
+    #[error("its buffer is shorter than the message")]
+    Truncated,
+    #[error("cannot use its buffer: {0}")]
     File(io::Error),
 }
 
 impl BufferError {
     fn status(&self) -> i32 {
         match self {
-            Self::BadPath | Self::File(_) => CS_ERR_INVALID_PARAM,
+            Self::BadPath | Self::Truncated | Self::File(_) => CS_ERR_INVALID_PARAM,
             Self::NotOwnFile => CS_ERR_ACCESS,
             Self::UnknownBuffer => CS_ERR_BAD_HANDLE,
             Self::TooLong => CS_ERR_TOO_BIG,
@@ -216,32 +227,10 @@ impl BufferError {
 
 impl From<io::Error> for BufferError {
     fn from(error: io::Error) -> Self {
-        Self::File(error)
-    }
-}
-
-impl fmt::Display for BufferError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::BadPath => write!(f, "its buffer is not named {PATH_PREFIX}XXXXXX"),
-            Self::NotOwnFile => f.write_str(
-                "its buffer is not a regular file with one link, owned by the client's user",
-            ),
-            Self::UnknownBuffer => f.write_str("this connection has no such buffer"),
-            Self::TooLong => write!(f, "the limit is {MESSAGE_BYTES_MAX} bytes per message"),
-            Self::TooManyBuffers => {
-                write!(f, "the limit is {BUFFERS_PER_CONNECTION} buffers per connection")
-            }
-            Self::TooManyBytes => {
-                write!(f, "the limit is {BYTES_PER_CONNECTION} bytes of buffers per connection")
-            }
-            Self::TooManyInTotal(limit) => {
-                write!(f, "the limit is {limit} buffers for all clients")
-            }
-            Self::File(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                f.write_str("its buffer is shorter than the message")
-            }
-            Self::File(error) => write!(f, "cannot use its buffer: {error}"),
+        if error.kind() == io::ErrorKind::UnexpectedEof {
+            Self::Truncated
+        } else {
+            Self::File(error)
         }
     }
 }

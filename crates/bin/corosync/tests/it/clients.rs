@@ -1,19 +1,19 @@
-//! Clients that mean no good, on each of the services.
+//! Misbehaving clients of each service, and libcpg's zero-copy calls.
 
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::node::{OURS, REFERENCE, in_namespaces, printed};
+use crate::node::{SYSTOLE, UPSTREAM, in_namespaces, printed};
 
-/// Compiles a C program of this folder.
+/// Compiles a C program in this directory.
 pub(crate) fn compiled(name: &str, libraries: &[&str]) -> PathBuf {
     let source = format!("{}/tests/it/{name}.c", env!("CARGO_MANIFEST_DIR"));
     let program = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
     let mut compiler = Command::new("gcc");
     compiler.args(["-Wall", "-Wextra", "-Werror", "-o"]).arg(&program).arg(source);
     let output = compiler.args(libraries).output().expect("no gcc: apt install gcc");
-    let why = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "needs libcpg-dev and libqb-dev: {why}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "needs libcpg-dev and libqb-dev: {stderr}");
     program
 }
 
@@ -21,7 +21,7 @@ pub(crate) fn compiled(name: &str, libraries: &[&str]) -> PathBuf {
 fn nonsense_a_deaf_client_and_a_kill_harm_nobody() {
     let program = compiled("hostile", &["-lcpg", "-lqb"]);
     let session = format!("HOSTILE={}\n{SESSION}", program.display());
-    let text = printed(&in_namespaces(OURS, &session));
+    let text = printed(&in_namespaces(SYSTOLE, &session));
     assert_eq!(text.lines().last(), Some("all of it"), "{text}");
 }
 
@@ -49,11 +49,11 @@ echo "all of it"
 fn zero_copy_works_as_upstream_and_refuses_other_files() {
     let program = compiled("zero_copy", &["-lcpg", "-lqb"]);
     let run = format!("wait_until grep 'ready to provide' /run/log; {}", program.display());
-    assert_eq!(printed(&in_namespaces(REFERENCE, &run)), "ok\n");
+    assert_eq!(printed(&in_namespaces(UPSTREAM, &run)), "ok\n");
     let session = format!(
         r#"{run} bad-requests
         wait_until sh -c '! ls -l /proc/$(cat /run/corosync.pid)/fd | grep zerocopy' && echo released
         wait_until grep "Refusing a zero-copy request" /run/log && echo logged"#
     );
-    assert_eq!(printed(&in_namespaces(OURS, &session)), "ok\nreleased\nlogged\n");
+    assert_eq!(printed(&in_namespaces(SYSTOLE, &session)), "ok\nreleased\nlogged\n");
 }

@@ -1,6 +1,6 @@
 //! Startup on a host with a dead name server, no real-time scheduling, or a full disk.
 
-use crate::node::{OURS, REFERENCE, before_start, printed};
+use crate::node::{SYSTOLE, UPSTREAM, before_start, printed};
 
 /// The first name server is silent, and the second has 10.9.9.1 for every name.
 const NAME_SERVERS: &str = r#"
@@ -31,7 +31,7 @@ echo reloaded
 #[test]
 #[ignore = "long: waits twice for the resolver's timeout"]
 fn the_second_name_server_is_tried_at_startup_and_reload() {
-    assert_eq!(printed(&before_start(OURS, NAME_SERVERS)), "10.9.9.1\nreloaded\n");
+    assert_eq!(printed(&before_start(SYSTOLE, NAME_SERVERS)), "10.9.9.1\nreloaded\n");
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn system_priority_is_the_nice_value() {
             kill $pid; wait_until test ! -e /run/corosync.pid
         done
     "#;
-    assert_eq!(printed(&before_start(OURS, session)), "-7\n-20\n19\n");
+    assert_eq!(printed(&before_start(SYSTOLE, session)), "-7\n-20\n19\n");
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn the_daemon_starts_when_the_disk_of_its_log_is_full() {
             kill $(cat /run/corosync.pid); wait_until test ! -e /run/corosync.pid
         done
     "#;
-    let text = printed(&before_start(OURS, session));
+    let text = printed(&before_start(SYSTOLE, session));
     assert!(text.contains("old started\n") && text.ends_with("new started\n"), "{text}");
 }
 
@@ -74,7 +74,7 @@ fn the_priority_crit_keeps_critical_lines_only() {
         sed -i 's/to_logfile: yes/&\n logfile_priority: crit/; s/provider: .*/provider: other/' $conf
         "$DAEMON" -f; echo "status $?"; cat /run/log
     "#;
-    let text = printed(&before_start(OURS, session));
+    let text = printed(&before_start(SYSTOLE, session));
     let lines: Vec<&str> = text.lines().collect();
     let ["status 20", line] = lines.as_slice() else { panic!("{text}") };
     assert!(line.contains("crit") && line.contains("failed to initialize"), "{text}");
@@ -83,7 +83,7 @@ fn the_priority_crit_keeps_critical_lines_only() {
 #[test]
 fn an_unreadable_uidgid_directory_is_skipped_with_a_warning() {
     let session = r#"touch /etc/corosync/uidgid.d; "$DAEMON" -t 2>&1"#;
-    let text = printed(&before_start(OURS, session));
+    let text = printed(&before_start(SYSTOLE, session));
     assert!(text.contains("ignoring /etc/corosync/uidgid.d: Not a directory"), "{text}");
 }
 
@@ -102,7 +102,7 @@ fn an_ipv6_address_is_bound_once_duplicate_address_detection_has_passed() {
         echo bound
     "#;
     for prefix in ["fd00:9::", "fe80::"] {
-        let output = before_start(OURS, &format!("PREFIX={prefix}\n{session}"));
+        let output = before_start(SYSTOLE, &format!("PREFIX={prefix}\n{session}"));
         assert_eq!(printed(&output), "bound\n", "{prefix}");
     }
 }
@@ -115,7 +115,7 @@ fn a_read_only_state_directory_stops_the_start_as_upstream() {
         "$DAEMON" -f 2>/dev/null; echo "status $?"
         grep -o -m1 "Read-only file system" /run/log
     "#;
-    for daemon in [OURS, REFERENCE] {
+    for daemon in [SYSTOLE, UPSTREAM] {
         let text = printed(&before_start(daemon, session));
         assert_eq!(text, "status 21\nRead-only file system\n", "{daemon}");
     }
@@ -129,7 +129,7 @@ fn the_daemon_starts_when_the_disk_of_its_log_is_read_only() {
         sed -i "s, logfile: .*, logfile: /run/ro/log," /etc/corosync/corosync.conf
         start 2>&1
     "#;
-    let text = printed(&before_start(OURS, session));
+    let text = printed(&before_start(SYSTOLE, session));
     assert!(text.contains("Read-only file system (30). Log lines are lost"), "{text}");
 }
 
@@ -141,7 +141,7 @@ fn memory_that_cannot_be_locked_is_named_in_a_warning() {
         setpriv --bounding-set -sys_resource "$DAEMON"
         wait_until grep RLIMIT_MEMLOCK /run/log; grep RLIMIT_MEMLOCK /run/log
     "#;
-    let text = printed(&before_start(OURS, session));
+    let text = printed(&before_start(SYSTOLE, session));
     assert!(text.contains("warning") && text.contains("not locking memory"), "{text}");
 }
 
@@ -158,5 +158,5 @@ fn a_full_dev_shm_is_named_in_the_log_and_refuses_only_new_clients() {
         rm /dev/shm/filler
         corosync-cmapctl -g totem.version
     "#;
-    assert_eq!(printed(&before_start(OURS, session)), "refused\ntotem.version (u32) = 2\n");
+    assert_eq!(printed(&before_start(SYSTOLE, session)), "refused\ntotem.version (u32) = 2\n");
 }

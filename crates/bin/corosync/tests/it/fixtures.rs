@@ -1,6 +1,6 @@
 //! The daemon continues from the state files of every release; see `tests/fixtures`.
 
-use crate::node::{OURS, before_start, printed};
+use crate::node::{SYSTOLE, before_start, printed};
 
 const SESSION: &str = r#"
 set -e
@@ -27,7 +27,7 @@ fn ring_id_tracked_votes_and_datagram_start_of_each_release_are_continued() {
             "FIXTURE='{}'\n{SESSION}",
             testkit::fixture(release).join("corosync").display()
         );
-        let output = printed(&before_start(OURS, &session));
+        let output = printed(&before_start(SYSTOLE, &session));
         let value = |label: &str| {
             let found = output.lines().find_map(|line| line.strip_prefix(label));
             found.unwrap_or_else(|| panic!("no {label} in\n{output}")).trim()

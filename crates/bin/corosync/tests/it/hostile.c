@@ -1,4 +1,4 @@
-/* A client of libqb and libcpg that means no good. */
+/* A misbehaving client of libqb and libcpg. */
 #include <corosync/cpg.h>
 #include <errno.h>
 #include <qb/qbipcc.h>
@@ -15,13 +15,13 @@ static double now(void)
 	return t.tv_sec + t.tv_nsec / 1e9;
 }
 
-/* Every request of a service, too short, and full of one byte. */
+/* Sends every request of a service, truncated and filled with one byte value. */
 static void garbage(const char *service)
 {
 	static const unsigned lengths[] = { 16, 24, 40, 200, 7000 };
 	char body[7000];
 	for (int id = 0; id < 24; id++) {
-		/* The one that asks for the daemon's end is not nonsense. */
+		/* Skips the shutdown request, which would be valid. */
 		if (strcmp(service, "cfg") == 0 && id == 3)
 			continue;
 		for (int fill = 0; fill < 256; fill += 255) {
@@ -59,7 +59,7 @@ static cpg_handle_t join(void)
 	return handle;
 }
 
-/* Sends to a group in which somebody does not read. */
+/* Floods a group that has a member which does not read. */
 static void flood(int count)
 {
 	static char text[8192];

@@ -1,7 +1,7 @@
-//! Keys: what is refused at the start and at a reload, and what a node alone
-//! shows of them. Rings with keys run in the lab.
+//! Crypto keys on a single node: which are refused at startup and at a reload, and the statistics
+//! of refused datagrams. The lab tests rings with keys.
 
-use crate::node::{OURS, before_start};
+use crate::node::{SYSTOLE, before_start};
 
 const FUNCTIONS: &str = r#"
 set +e
@@ -23,15 +23,15 @@ end() {
 random() { dd if=/dev/urandom bs=$1 count=1 2>/dev/null; }
 "#;
 
-/// What a session prints, standard error among it.
-fn said(session: &str) -> String {
-    let output = before_start(OURS, &format!("{FUNCTIONS}exec 2>&1\n{session}"));
-    let why = String::from_utf8_lossy(&output.stderr).into_owned();
-    String::from_utf8_lossy(&output.stdout).into_owned() + &why
+/// The output of a session, including standard error.
+fn session_output(session: &str) -> String {
+    let output = before_start(SYSTOLE, &format!("{FUNCTIONS}exec 2>&1\n{session}"));
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    String::from_utf8_lossy(&output.stdout).into_owned() + &stderr
 }
 
-/// The part of what was said behind a heading.
-fn part<'a>(text: &'a str, heading: &str) -> &'a str {
+/// The output between a heading and the next one.
+fn section<'a>(text: &'a str, heading: &str) -> &'a str {
     let mark = format!("== {heading}\n");
     let rest = text.split(&mark).nth(1);
     let rest = rest.unwrap_or_else(|| panic!("{heading} was not reached:\n{text}"));
@@ -40,7 +40,7 @@ fn part<'a>(text: &'a str, heading: &str) -> &'a str {
 
 #[test]
 fn without_a_key_that_can_be_used_nothing_starts() {
-    let text = said(
+    let text = session_output(
         r#"protect 'secauth: on'
         try() { echo "== $1"; $DAEMON -t; echo "test $?"; $DAEMON -f; echo "start $?"; }
         try missing
@@ -48,20 +48,23 @@ fn without_a_key_that_can_be_used_nothing_starts() {
         rm $key; mkfifo $key; try fifo
         "#,
     );
-    for (heading, words) in [
+    for (heading, expected) in [
         ("missing", "Could not open /etc/corosync/authkey: No such file"),
         ("short", "Could only read 1016 bits of minimum 1024 bits from /etc/corosync/authkey"),
         ("fifo", "is not a regular file"),
     ] {
-        let part = part(&text, heading);
-        assert!(part.contains(words), "{heading}: {part}");
-        assert!(part.contains("test 8\n") && part.contains("start 8\n"), "{heading}: {part}");
+        let section = section(&text, heading);
+        assert!(section.contains(expected), "{heading}: {section}");
+        assert!(
+            section.contains("test 8\n") && section.contains("start 8\n"),
+            "{heading}: {section}"
+        );
     }
 }
 
 #[test]
 fn a_key_that_upstream_accepts_causes_only_a_warning() {
-    let text = said(
+    let text = session_output(
         r#"protect 'secauth: on'
         try() { echo "== $1"; : >/run/log; begin; wait_until grep "the key" /run/log; grep "the key" /run/log; end; }
         head -c 256 /dev/zero >$key; try uniform
@@ -70,20 +73,20 @@ fn a_key_that_upstream_accepts_causes_only_a_warning() {
         chown nobody $key; chmod 400 $key; try owner
         "#,
     );
-    for (heading, words) in [
+    for (heading, expected) in [
         ("uniform", "the key /etc/corosync/authkey is one byte repeated"),
         ("writable", "can be written by other users (mode 0402)"),
         ("group", "can be written by other users (mode 0420)"),
         ("owner", "could replace it; run chown root /etc/corosync/authkey"),
     ] {
-        let part = part(&text, heading);
-        assert!(part.contains(words) && !part.contains("start"), "{heading}: {part}");
+        let section = section(&text, heading);
+        assert!(section.contains(expected) && !section.contains("start"), "{heading}: {section}");
     }
 }
 
 #[test]
 fn a_reload_that_touches_the_protection_is_refused_and_the_node_goes_on() {
-    let text = said(
+    let text = session_output(
         r#"protect 'crypto_hash: sha1'
         random 256 >$key; chmod 644 $key
         begin
@@ -105,19 +108,19 @@ fn a_reload_that_touches_the_protection_is_refused_and_the_node_goes_on() {
         "#,
     );
     for heading in ["key", "hash", "cipher", "off"] {
-        let part = part(&text, heading);
-        assert!(part.contains("status 7") && part.contains("= 3000"), "{heading}: {part}");
-        assert!(part.contains("restart needed"), "{heading}: {part}");
+        let section = section(&text, heading);
+        assert!(section.contains("status 7") && section.contains("= 3000"), "{heading}: {section}");
+        assert!(section.contains("restart needed"), "{heading}: {section}");
     }
-    let missing = part(&text, "missing");
+    let missing = section(&text, "missing");
     assert!(missing.contains("status 7") && missing.contains("Could not open"), "{missing}");
-    let token = part(&text, "token");
+    let token = section(&text, "token");
     assert!(token.contains("status 0") && token.contains("= 4000"), "{token}");
 }
 
 #[test]
 fn a_node_with_a_key_shows_what_it_refuses_and_keeps_its_lives_apart() {
-    let text = said(
+    let text = session_output(
         r#"protect 'secauth: on'
         random 256 >$key; chmod 444 $key
         begin
@@ -141,20 +144,20 @@ fn a_node_with_a_key_shows_what_it_refuses_and_keeps_its_lives_apart() {
         begin
         "#,
     );
-    let refused = part(&text, "refused");
+    let refused = section(&text, "refused");
     assert!(refused.contains("stats.crypto.not_authenticated (u64) = "), "{refused}");
     assert!(refused.contains("\n8\n"), "{refused}");
     assert!(refused.contains("is readable by all users"), "{refused}");
     assert!(refused.contains("from 10.9.9.1: not authenticated"), "{refused}");
     assert!(refused.contains("mode 600") && refused.contains("a later life"), "{refused}");
-    let damaged = part(&text, "damaged");
+    let damaged = section(&text, "damaged");
     assert!(damaged.contains("start: 21"), "{damaged}");
     assert!(damaged.contains("datagram_start_1 is damaged"), "{damaged}");
 }
 
 #[test]
 fn sctp_is_refused_with_the_line_that_says_so() {
-    let text = said(
+    let text = session_output(
         r#"sed -i 's/transport: udpu/interface {\n knet_transport: sctp\n }/' $conf
         $DAEMON -t; echo "test $?"; $DAEMON -f; echo "start $?"
         "#,

@@ -1,9 +1,8 @@
-//! Keys that tools set while the daemon runs: they count at once, as in the
-//! reference.
+//! Keys that tools set while the daemon runs take effect immediately, as with upstream.
 
-use crate::node::{OURS, REFERENCE, in_namespaces, printed};
+use crate::node::{SYSTOLE, UPSTREAM, in_namespaces, printed};
 
-/// What an administrator types; everything printed is compared.
+/// An administrator's session. All its output is compared.
 const SESSION: &str = r#"
 exec 2>&1
 get() { corosync-cmapctl -g "$1"; }
@@ -37,9 +36,9 @@ true
 
 #[test]
 fn keys_set_by_tools_count_at_once() {
-    let ours = printed(&in_namespaces(OURS, SESSION));
-    assert_eq!(ours, printed(&in_namespaces(REFERENCE, SESSION)));
-    assert!(ours.contains("runtime.config.totem.token (u32) = 5000"), "{ours}");
+    let systole = printed(&in_namespaces(SYSTOLE, SESSION));
+    assert_eq!(systole, printed(&in_namespaces(UPSTREAM, SESSION)));
+    assert!(systole.contains("runtime.config.totem.token (u32) = 5000"), "{systole}");
 }
 
 #[test]
@@ -49,7 +48,7 @@ fn a_timer_out_of_bounds_changes_nothing() {
         wait_until grep "token timeout parameter (5 ms)" /run/log
         grep "token timeout parameter (5 ms)" /run/log
     "#;
-    let text = printed(&in_namespaces(OURS, session));
+    let text = printed(&in_namespaces(SYSTOLE, session));
     assert!(text.starts_with("runtime.config.totem.token (u32) = 3000\n"), "{text}");
     assert!(text.contains("Keeping the previous totem and quorum settings"), "{text}");
 }
@@ -71,11 +70,11 @@ fn resources_are_watched() {
         tail -c 1 /run/dog | grep -q V
         echo "all of it"
     "#;
-    let text = printed(&crate::node::before_start(OURS, session));
+    let text = printed(&crate::node::before_start(SYSTOLE, session));
     assert!(text.ends_with("all of it\n"), "{text}");
 }
 
-/// What counts connections, requests and answers, and what clears it.
+/// The statistics of connections and scheduling pauses, and the keys that clear them.
 #[test]
 fn connections_are_counted_and_cleared() {
     let session = r#"
@@ -96,9 +95,9 @@ fn connections_are_counted_and_cleared() {
         corosync-cmapctl -m stats | grep -c schedmiss
         true
     "#;
-    let text = printed(&in_namespaces(OURS, session));
+    let text = printed(&in_namespaces(SYSTOLE, session));
     let lines: Vec<&str> = text.lines().collect();
-    // Of the tool that waits four, and the asker's own.
+    // corosync-quorumtool has four connections, and corosync-cmapctl has one.
     let active = "stats.ipcs.global.active (u64) = 5";
     assert_eq!(lines, ["counted", "0", active, "2", "1", "0"], "{text}");
 }

@@ -1,12 +1,13 @@
 //! What is logged, and where.
 
-use crate::node::{OURS, in_namespaces, printed};
+use crate::node::{SYSTOLE, in_namespaces, printed};
 
 #[test]
 fn the_log_has_the_sentences_that_tools_read() {
-    let output = in_namespaces(OURS, "wait_until grep 'ready to provide' /run/log; cat /run/log");
+    let output =
+        in_namespaces(SYSTOLE, "wait_until grep 'ready to provide' /run/log; cat /run/log");
     let log = String::from_utf8_lossy(&output.stdout);
-    for sentence in [
+    for line in [
         "notice  [MAIN  ] Corosync Cluster Engine",
         "notice  [TOTEM ] Initializing transport (UDP/IP Unicast).",
         "notice  [TOTEM ] The network interface [10.9.9.1] is now up.",
@@ -19,7 +20,7 @@ fn the_log_has_the_sentences_that_tools_read() {
         "notice  [QUORUM] Members[1]: 1",
         "notice  [MAIN  ] Completed service synchronization, ready to provide service.",
     ] {
-        assert!(log.contains(sentence), "{sentence}: {log}");
+        assert!(log.contains(line), "{line}: {log}");
     }
 }
 
@@ -42,7 +43,7 @@ fn logging_follows_the_map_and_the_file() {
         corosync-cmapctl -s runtime.force_gather str yes
         wait_until grep -q "Forcing into GATHER state" /run/third && echo "opened anew"
     "#;
-    let output = in_namespaces(OURS, session);
+    let output = in_namespaces(SYSTOLE, session);
     let text = String::from_utf8_lossy(&output.stdout);
     let lines: Vec<&str> = text.lines().collect();
     let expected = ["own file", "nowhere else", "said", "debug", "opened anew"];
@@ -56,12 +57,12 @@ fn the_end_is_in_the_log() {
         wait_until grep -q "Corosync Cluster Engine exiting normally" /run/log
         cat /run/log
     "#;
-    let log = printed(&in_namespaces(OURS, session));
-    for sentence in [
+    let log = printed(&in_namespaces(SYSTOLE, session));
+    for line in [
         "notice  [MAIN  ] Node was shut down by a signal",
         "notice  [SERV  ] Unloading all Corosync service engines.",
         "notice  [MAIN  ] Corosync Cluster Engine exiting normally",
     ] {
-        assert!(log.contains(sentence), "{sentence}: {log}");
+        assert!(log.contains(line), "{line}: {log}");
     }
 }

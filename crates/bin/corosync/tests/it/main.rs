@@ -1,7 +1,7 @@
-//! The daemon as a process, beside Debian's.
+//! Runs the daemon as a process, and compares it with Debian's.
 //!
 //! Needs root (namespaces) and Debian's package `corosync`. Rings of several
-//! nodes run in the lab: `cargo xtask lab run FILE --mix n2:corosync=ours`.
+//! nodes run in the lab: `cargo xtask lab run FILE --mix n2:corosync=systole`.
 
 mod clients;
 mod environment;
@@ -14,9 +14,9 @@ mod recording;
 mod rings;
 mod start;
 
-use node::{OURS, REFERENCE, in_namespaces};
+use node::{SYSTOLE, UPSTREAM, in_namespaces};
 
-/// What an administrator types; everything printed is compared.
+/// An administrator's session. All its output is compared.
 const SESSION: &str = r#"
 exec 2>&1
 corosync-cmapctl
@@ -39,9 +39,9 @@ for try in $(seq 200); do test -e /run/corosync.pid || break; sleep 0.05; done
 test -e /run/corosync.pid; echo "pid file: $?"
 "#;
 
-/// Where the two differ, and why that is no loss.
+/// The prefixes of the lines that are not compared.
 const DIFFERENT: &[&str] = &[
-    // Of the moment.
+    // These depend on timing.
     "Date:",
     "runtime.services.votequorum.0.",
 ];
@@ -49,10 +49,10 @@ const DIFFERENT: &[&str] = &[
 fn compared(daemon: &str) -> Vec<String> {
     let output = in_namespaces(daemon, SESSION);
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    let why = String::from_utf8_lossy(&output.stderr).into_owned();
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(
         text.contains("quorumtool: "),
-        "{daemon} did not start (Debian: corosync): {text}{why}"
+        "{daemon} did not start (Debian: corosync): {text}{stderr}"
     );
     let is_same = |line: &&str| !DIFFERENT.iter().any(|start| line.starts_with(start));
     text.lines().filter(is_same).map(str::to_owned).collect()
@@ -60,10 +60,10 @@ fn compared(daemon: &str) -> Vec<String> {
 
 #[test]
 fn debians_tools_print_the_same_on_both() {
-    let (ours, reference) = (compared(OURS), compared(REFERENCE));
-    assert!(reference.len() > 150, "{reference:#?}");
-    let missing: Vec<_> = reference.iter().filter(|line| !ours.contains(line)).collect();
-    let more: Vec<_> = ours.iter().filter(|line| !reference.contains(line)).collect();
+    let (systole, upstream) = (compared(SYSTOLE), compared(UPSTREAM));
+    assert!(upstream.len() > 150, "{upstream:#?}");
+    let missing: Vec<_> = upstream.iter().filter(|line| !systole.contains(line)).collect();
+    let more: Vec<_> = systole.iter().filter(|line| !upstream.contains(line)).collect();
     assert_eq!((&missing, &more), (&vec![], &vec![]), "missing here, more here");
-    assert_eq!(ours, reference, "the same lines in another order");
+    assert_eq!(systole, upstream, "the same lines in another order");
 }

@@ -1,11 +1,11 @@
-//! A node in namespaces of its own, driven by a shell script.
+//! A node in private namespaces, driven by a shell script.
 
 use std::process::{Command, Output};
 
-pub(crate) const OURS: &str = env!("CARGO_BIN_EXE_corosync");
-pub(crate) const REFERENCE: &str = "/usr/sbin/corosync";
+pub(crate) const SYSTOLE: &str = env!("CARGO_BIN_EXE_corosync");
+pub(crate) const UPSTREAM: &str = "/usr/sbin/corosync";
 
-/// One node of two, in namespaces of its own: nothing of it outlives the shell.
+/// Sets up one node of a two-node cluster. Its namespaces end with the shell.
 pub(crate) const NODE: &str = r#"
 set -e
 ip link set lo up
@@ -61,10 +61,10 @@ pub(crate) fn before_start(daemon: &str, session: &str) -> Output {
     shell.output().expect("unshare (Debian: util-linux) as root")
 }
 
-/// What the script printed on standard output; both streams when it fails.
+/// The script's standard output. Panics with both streams if the script has failed.
 pub(crate) fn printed(output: &Output) -> String {
-    let (text, why) =
+    let (text, stderr) =
         (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{text}{why}");
+    assert!(output.status.success(), "{text}{stderr}");
     text.into_owned()
 }

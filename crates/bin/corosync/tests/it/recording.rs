@@ -1,13 +1,13 @@
-//! What the daemon has recorded drives its core to the same outputs again.
+//! Replaying the daemon's flight recording makes the core produce the same outputs.
 
 use std::path::PathBuf;
 
 use host::replay::{replay, segments};
 use membership::{Membership, Setup};
 
-use crate::node::{OURS, before_start, printed};
+use crate::node::{SYSTOLE, before_start, printed};
 
-/// A life with clients, a reload and an end in good order.
+/// A run with clients, a reload and a clean shutdown.
 const SESSION: &str = r#"
 export SYSTOLE_RECORDING="$RECORDING"
 start
@@ -23,31 +23,31 @@ echo ended
 
 #[test]
 fn a_recording_of_the_daemon_replays_to_the_same_outputs() {
-    let folder = Folder::new();
-    let session = format!("RECORDING={}\n{SESSION}", folder.0.display());
-    assert!(printed(&before_start(OURS, &session)).contains("ended"));
-    let files = segments(&folder.0).expect("a recording");
+    let directory = ScratchDirectory::new();
+    let session = format!("RECORDING={}\n{SESSION}", directory.0.display());
+    assert!(printed(&before_start(SYSTOLE, &session)).contains("ended"));
+    let files = segments(&directory.0).expect("a recording");
     let make = |now, setup: &[u8]| {
-        let setup = Setup::decode(setup).map_err(|why| why.to_string())?;
-        Membership::new(now, setup)
+        let setup = Setup::decode(setup).map_err(|it| it.to_string())?;
+        Membership::new(now, setup).map_err(|it| it.to_string())
     };
     let report = replay(&files, make, |_| {});
     assert!(report.is_same(), "{:?}", report.differences);
     assert!(report.inputs > 30 && report.verified > 0, "{report:?}");
 }
 
-struct Folder(PathBuf);
+struct ScratchDirectory(PathBuf);
 
-impl Folder {
+impl ScratchDirectory {
     fn new() -> Self {
         let name = format!("recording-{}", std::process::id());
         let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
-        std::fs::create_dir_all(&path).expect("a scratch folder");
+        std::fs::create_dir_all(&path).expect("a scratch directory");
         Self(path)
     }
 }
 
-impl Drop for Folder {
+impl Drop for ScratchDirectory {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }

@@ -1,10 +1,10 @@
-//! Rings of three over IPv6: two nodes of ours and one of Debian's.
+//! Rings of three over IPv6: two Systole nodes and one with Debian's corosync.
 
 use std::process::Command;
 
-use crate::node::{OURS, REFERENCE, printed};
+use crate::node::{SYSTOLE, UPSTREAM, printed};
 
-/// Three nodes with a bridge between them; each has a network of its own.
+/// Three nodes in separate network namespaces, connected by a bridge.
 const RING: &str = r#"
 set -e
 mount --make-rprivate /; mount -t tmpfs none /run; mkdir -p /run/netns
@@ -53,11 +53,11 @@ wait
 fn ring(transport: &str) -> String {
     let mut shell = Command::new("unshare");
     shell.args(["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child", "sh", "-c"]);
-    shell.arg(RING).env("DAEMON", OURS).env("REFERENCE", REFERENCE).env("TRANSPORT", transport);
+    shell.arg(RING).env("DAEMON", SYSTOLE).env("REFERENCE", UPSTREAM).env("TRANSPORT", transport);
     printed(&shell.output().expect("unshare (Debian: util-linux) as root"))
 }
 
-/// The keys of both maps are the same, too.
+/// Checks that the ring forms, and that both daemons have the same keys and statistics.
 fn check(transport: &str) {
     let text = ring(transport);
     let lines: Vec<&str> = text.lines().collect();

@@ -1,6 +1,6 @@
-//! How the daemon starts, refuses to, and ends.
+//! How the daemon starts, fails to start, and exits.
 
-use crate::node::{OURS, REFERENCE, before_start};
+use crate::node::{SYSTOLE, UPSTREAM, before_start};
 
 /// Exit statuses that init scripts and service managers see.
 const SESSION: &str = r#"
@@ -32,9 +32,9 @@ corosync-cmapctl -g totem.transport; echo "USR2 does not: $?"
 #[test]
 fn exit_statuses_and_signals_are_those_of_the_reference() {
     let text = |daemon| String::from_utf8_lossy(&before_start(daemon, SESSION).stdout).into_owned();
-    let ours = text(OURS);
-    assert_eq!(ours, text(REFERENCE));
-    assert!(ours.contains("corosync -f: 18"), "{ours}");
+    let systole = text(SYSTOLE);
+    assert_eq!(systole, text(UPSTREAM));
+    assert!(systole.contains("corosync -f: 18"), "{systole}");
 }
 
 #[test]
@@ -47,20 +47,26 @@ fn a_test_of_the_configuration_talks_to_standard_error() {
         rm /etc/corosync/corosync.conf
         "$DAEMON" -t
     "#;
-    // The time, the place in the reference's sources, and what ours adds.
-    let told = |daemon| -> Vec<String> {
+    // Removes the time, upstream's source location, and the details that Systole adds.
+    let messages = |daemon| -> Vec<String> {
         let output = before_start(daemon, &session.replace("exec", "set +e; exec"));
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         let line = |line: &str| {
-            let said = line.split_once("] ").map_or(line, |(_, said)| said);
-            said.split(" at main.c").next().unwrap_or(said).split(" (").next().map(str::to_owned)
+            let message = line.split_once("] ").map_or(line, |(_, message)| message);
+            message
+                .split(" at main.c")
+                .next()
+                .unwrap_or(message)
+                .split(" (")
+                .next()
+                .map(str::to_owned)
         };
         text.lines().filter_map(line).collect()
     };
-    let mut ours = told(OURS);
-    // Ours says it wherever it ends.
-    ours.pop_if(|line| line.ends_with("exiting with status 8"));
-    assert_eq!(ours, told(REFERENCE));
+    let mut systole = messages(SYSTOLE);
+    // Systole logs the exit status after every error, and upstream does not after the last one.
+    systole.pop_if(|line| line.ends_with("exiting with status 8"));
+    assert_eq!(systole, messages(UPSTREAM));
 }
 
 #[test]
@@ -83,25 +89,25 @@ fn the_network_may_come_and_go() {
         ip addr del 10.9.9.1/24 dev here; logged "The network interface is down" 3; wait_until unbound
         corosync-quorumtool -s | grep "Nodes:"
     "#;
-    let output = before_start(OURS, session);
-    let why = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{why}");
+    let output = before_start(SYSTOLE, session);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{stderr}");
 }
 
-/// Without a word about it, who looks for the log finds nothing at all.
+/// Otherwise the administrator would find neither a log nor an explanation.
 #[test]
 fn a_log_file_that_cannot_be_opened_is_named_on_standard_error() {
     let session = r#"
         sed -i 's,logfile: /run/log,logfile: /none/log,' /etc/corosync/corosync.conf
         "$DAEMON" -f 2>&1; echo "status $?"
     "#;
-    let output = before_start(OURS, &session.replacen("sed", "set +e; sed", 1));
+    let output = before_start(SYSTOLE, &session.replacen("sed", "set +e; sed", 1));
     let text = String::from_utf8_lossy(&output.stdout);
     let reason = "Can't open logfile '/none/log' for reason: No such file or directory (2).";
     assert!(text.contains(reason) && text.ends_with("status 7\n"), "{text}");
 }
 
-/// The init script, as far as it goes without an init.
+/// Runs the init script without an init system.
 #[test]
 fn the_init_script_starts_reports_and_stops() {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../systemd/corosync.init");
@@ -117,7 +123,7 @@ fn the_init_script_starts_reports_and_stops() {
         echo 1 >/run/corosync.pid; status
         "#
     );
-    let output = before_start(OURS, &session);
+    let output = before_start(SYSTOLE, &session);
     let text = String::from_utf8_lossy(&output.stdout);
     let lines: Vec<&str> = text.lines().collect();
     let expected = [
@@ -147,12 +153,11 @@ fn the_init_script_passes_on_the_configuration_file() {
         sh {script} stop
         "#
     );
-    let output = before_start(OURS, &session);
+    let output = before_start(SYSTOLE, &session);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// Where the names of nodes are known to no file, and the server of names does
-/// not answer.
+/// The nodes' names are not in /etc/hosts, and the name server does not answer.
 #[test]
 fn a_resolver_that_hangs_keeps_no_node_from_starting() {
     let session = r#"
@@ -165,7 +170,7 @@ fn a_resolver_that_hangs_keeps_no_node_from_starting() {
         test -s /run/asked || echo "not asked"
         corosync-cmapctl -g nodelist.local_node_pos
     "#;
-    let output = before_start(OURS, session);
+    let output = before_start(SYSTOLE, session);
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(text, "started: 0\nnot asked\nnodelist.local_node_pos (u32) = 0\n");
 }
@@ -179,7 +184,7 @@ fn the_configuration_and_the_pid_file_may_be_relative_paths() {
         test ! -e /run/corosync.pid; kill -0 $(cat /run/other.pid)
         corosync-cfgtool -R
     "#;
-    let text = crate::node::printed(&before_start(OURS, session));
+    let text = crate::node::printed(&before_start(SYSTOLE, session));
     assert!(text.ends_with("Done\n"), "{text}");
 }
 
@@ -189,6 +194,6 @@ fn a_file_of_more_than_1_mib_is_refused() {
         yes '# comment' | head -c 1048576 >>/etc/corosync/corosync.conf
         "$DAEMON" -t 2>&1; echo "status $?"
     "#;
-    let text = String::from_utf8_lossy(&before_start(OURS, session).stdout).into_owned();
+    let text = String::from_utf8_lossy(&before_start(SYSTOLE, session).stdout).into_owned();
     assert!(text.contains("limit of 1048576 bytes") && text.contains("status 8"), "{text}");
 }
