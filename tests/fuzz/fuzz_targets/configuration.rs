@@ -1,7 +1,7 @@
 //! A corosync.conf, on a machine that has the addresses of the corpus.
 #![no_main]
 
-use corosync_conf::{Files, Host, Interface, configure, read, startable};
+use corosync_conf::{Files, Host, Interface, check_startable, configure, parse};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let interface =
@@ -12,7 +12,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         ..Host::default()
     };
     let files = Files::main("corosync.conf", bytes);
-    if let Ok(config) = read(&files, &host).and_then(|document| configure(document, &host)) {
-        let _ = startable(&config);
+    if let Ok(config) = parse(&files, &host).and_then(|document| configure(document, &host)) {
+        let _ = check_startable(&config);
     }
 });

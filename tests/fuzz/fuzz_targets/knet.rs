@@ -15,7 +15,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         ping_interval: Duration::from_millis(750),
         ping_timeout: Duration::from_millis(1500),
         ping_precision: 2048,
-        pong_count: 0,
+        ..LinkConfig::default()
     };
     let config = Config {
         node: 1,
@@ -25,8 +25,8 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         fixed_mtu: None,
         discovery_interval: Duration::from_secs(30),
         overhead: Overhead::default(),
-        is_changing_key: false,
         blocks_unlisted: true,
+        ..Config::default()
     };
     let mut now = Mono(1_000_000_000);
     let mut knet = Knet::new(now, config, 1);

@@ -161,17 +161,17 @@ fn run(
     process.state_folder = Some(state.clone());
     let (file, totem) = (file.to_owned(), config.totem.clone());
     process.read_config = Some(Arc::new(move |logs| {
-        read_for_reload(&file, &totem, &keys, logs).map_err(|it| it.to_string())
+        Ok(read_for_reload(&file, &totem, &keys, logs)?)
     }));
     process.set_logs = Some(Arc::new(move |running, settings| {
-        logs::set(running, settings, foreground).map_err(|it| it.to_string())
+        Ok(logs::set(running, settings, foreground)?)
     }));
     let (mut warnings, notices) = (config.warnings.clone(), config.notices.clone());
     warnings.extend((!process.realtime.lock_memory).then(|| MEMORY_NOT_LOCKED.to_owned()));
     let node = config.local.node;
     host::run(process, move |now, handle| {
         logs::log_startup(&handle.logs, &warnings, &notices);
-        let stored = |name: &str| state_file::read(&state.join(name)).map_err(|it| it.to_string());
+        let stored = |name: &str| state_file::read(&state.join(name));
         let setup = Setup {
             reading: source,
             stored_ring_id: stored(&membership::ring_id_file(node))?,
@@ -183,7 +183,7 @@ fn run(
             seed: u64::try_from(now.wall.0).unwrap_or(0) ^ u64::from(node.0),
         };
         let recorded = setup.encode();
-        let core = Membership::new(now, setup).map_err(|it| it.to_string())?;
+        let core = Membership::new(now, setup)?;
         Ok(Made { core, setup: recorded })
     })
 }
@@ -200,7 +200,7 @@ fn set_up_network(
     process.network = Some(sockets::network(config));
     if config.totem.transport == Transport::Knet {
         process.bind_link =
-            Some(|address| sockets::bind_knet_link(address).map_err(|it| it.to_string()));
+            Some(|address| Ok(sockets::bind_knet_link(address)?));
         process.protection = Some(Box::new(KnetProtection::new(keys.clone())));
         return Ok(0);
     }

@@ -44,7 +44,7 @@ pub(crate) enum ProtectionError {
          file. Peers drop packets from a node whose start time has gone backwards",
         path.display()
     )]
-    Damaged { path: PathBuf, source: Box<dyn std::error::Error + Send + Sync> },
+    Damaged { path: PathBuf, source: datagram_guard::StartFileError },
     #[error("cannot write {}: {source}", path.display())]
     Write { path: PathBuf, source: std::io::Error },
     #[error("cannot use the key because crypto_hash is none")]
@@ -94,7 +94,7 @@ pub(crate) fn begin(
     let stored = state_file::read(&path)?;
     let clock = u64::try_from(clock).unwrap_or(u64::MAX - 1);
     let incarnation = Life::begin(node, stored.as_deref(), clock)
-        .map_err(|error| ProtectionError::Damaged { path: path.clone(), source: error.into() })?;
+        .map_err(|source| ProtectionError::Damaged { path: path.clone(), source })?;
     host::replace_durably(state, &name, STATE_MODE, &incarnation.bytes())
         .map_err(|source| ProtectionError::Write { path, source })?;
     let envelope = envelope(config, key).ok_or(ProtectionError::NoHash)?;

@@ -51,10 +51,10 @@ pub(crate) fn network(config: &Config) -> host::Network {
     let is_knet = config.totem.transport == Transport::Knet;
     host::Network {
         is_there: Arc::new(move || {
-            if is_knet { Ok(()) } else { check_interface(address).map_err(|it| it.to_string()) }
+            if is_knet { Ok(()) } else { Ok(check_interface(address)?) }
         }),
         interface: Arc::new(move || interface_of(address).ok().filter(|_| !is_knet)),
-        bind: Arc::new(move || bind(&config).map_err(|it| it.to_string())),
+        bind: Arc::new(move || Ok(bind(&config)?)),
     }
 }
 

@@ -28,8 +28,7 @@ fn a_recording_of_the_daemon_replays_to_the_same_outputs() {
     assert!(printed(&before_start(SYSTOLE, &session)).contains("ended"));
     let files = segments(&directory.0).expect("a recording");
     let make = |now, setup: &[u8]| {
-        let setup = Setup::decode(setup).map_err(|it| it.to_string())?;
-        Membership::new(now, setup).map_err(|it| it.to_string())
+        Ok(Membership::new(now, Setup::decode(setup)?)?)
     };
     let report = replay(&files, make, |_| {});
     assert!(report.is_same(), "{:?}", report.differences);

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use agents::standard::{Agent, Standard};
-use corosync_conf::timing::Timing;
+use corosync_conf::timing::{self, Timing};
 use ha_xml::{Document, NodeRef};
 use inspect::audit::{CorosyncFacts, DiskFacts, NodeFacts, SbdDisk, SbdFacts};
 use pcmk_types::boolean::parse_boolean;
@@ -97,7 +97,7 @@ pub(super) fn corosync(conf: &corosync_conf::Document, salt: u64) -> CorosyncFac
     let members = (0..)
         .take_while(|index| keys.with_prefix(&format!("nodelist.node.{index}.")).next().is_some());
     let Timing { token_ms, consensus_ms, .. } =
-        Timing::of(keys, members.last().map_or(0, |last| last + 1));
+        timing::effective(keys, members.last().map_or(0, |last| last + 1));
     CorosyncFacts {
         settings: settings.collect(),
         token_ms,
