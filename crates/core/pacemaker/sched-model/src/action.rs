@@ -1,4 +1,4 @@
-//! Actions, and how they are related.
+//! Scheduled actions and the ordering relations between them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,75 +10,68 @@ use crate::flags::{ActionFlags, Relation};
 use crate::ids::{ActionIdx, NodeIdx, RscIdx};
 use crate::role::{OnFail, Requires, Role};
 
-/// One side of a relation between two actions.
+/// One end of an ordering between two actions, as the action at the other end stores it.
 #[derive(Debug, Clone, Copy)]
+#[deprecated = "later:Related=RelatedAction"]
 pub struct Related {
-    /// The other action.
     pub action: ActionIdx,
-    /// How they are related.
+    /// The ordering's flags.
+    #[deprecated = "later:how=relation"]
     pub how: Relation,
-    /// Whether the graph shows it.
+    /// Whether the ordering is included in the transition graph.
     pub in_graph: bool,
 }
 
-/// An action that may be needed.
+/// An action that the scheduler considers. Only required and runnable actions are executed.
 #[derive(Debug, Clone)]
 pub struct Action {
-    /// The resource.
     pub rsc: Option<RscIdx>,
-    /// The node.
     pub node: Option<NodeIdx>,
-    /// The key.
+    /// The operation key, such as `web_monitor_10000`.
     pub key: Arc<str>,
-    /// What is done.
     pub task: Task,
-    /// What a cancel cancels.
+    /// For a `cancel` action, the task of the recurring operation that it cancels.
     pub cancel_task: Option<Task>,
-    /// Why.
+    /// The reason that the transition summary shows for the action.
     pub reason: Option<String>,
-    /// What is decided about it.
     pub flags: ActionFlags,
-    /// What it waits for.
+    /// The cluster condition that the action requires, such as quorum.
     pub needs: Requires,
-    /// What a failure leads to.
     pub on_fail: OnFail,
-    /// The role after a failure.
+    /// The role that the resource takes if the action fails.
     pub fail_role: Role,
-    /// Meta-attributes.
+    /// The operation's meta-attributes, shared with the resource's cache until they are changed.
     pub meta: Arc<Attrs>,
-    /// The exit status that is expected of it, where that is not 0: the meta-attribute
+    /// The expected exit status, if it is not 0. The graph has it as the meta-attribute
     /// `op_target_rc`.
     pub expected_rc: Option<&'static str>,
-    /// The node that the graph names with it: the meta-attributes `on_node` and `on_node_uuid`.
+    /// The node to write into the meta-attributes `on_node` and `on_node_uuid` of the graph.
     pub graph_node: Option<NodeIdx>,
-    /// Its own parameters.
+    /// The operation's own instance attributes, without those of the resource.
     pub params: Attrs,
-    /// Its operation's place among the resource's.
+    /// The index of the action's configuration in the `ops` of the resource's definition.
     pub op: Option<usize>,
-    /// Its priority.
     pub priority: i32,
-    /// How many of its inputs can run.
+    /// The number of inputs that are runnable, for `clone-min` and `require-all=false`.
     pub runnable_before: i32,
-    /// How many of them must.
+    /// The number of inputs that must be runnable for this action to be.
     pub required_runnable_before: i32,
-    /// What comes before it; the last added is looked at first.
+    /// The actions that are ordered before this one. Iterate in reverse for upstream's order.
     pub before: Vec<Related>,
-    /// What comes after it; the last added is looked at first.
+    /// The actions that are ordered after this one. Iterate in reverse for upstream's order.
     pub after: Vec<Related>,
 }
 
 impl Action {
-    /// A meta-attribute.
     pub fn meta(&self, name: &str) -> Option<&str> {
         value(&self.meta, name)
     }
 
-    /// The task that a notification is about.
+    /// For a notification, the task that it announces.
     pub fn notify_operation(&self) -> Task {
         self.meta("notify_operation").unwrap_or_default().into()
     }
 
-    /// Sets a meta-attribute.
     pub fn set_meta(&mut self, name: &str, value: &str) {
         put(Arc::make_mut(&mut self.meta), name, value);
     }
@@ -89,51 +82,50 @@ impl Action {
         self.flags.has(flags)
     }
 
-    /// Gives a reason where there is none, or instead of the one there is.
+    /// Sets the reason. An existing reason is kept unless `overwrite` is true.
+    #[deprecated = "later:because=set_reason"]
     pub fn because(&mut self, reason: Option<&str>, overwrite: bool) {
         if self.reason.is_none() || overwrite {
             self.reason = reason.map(str::to_owned);
         }
     }
 
-    /// Whether it recurs.
     pub fn is_recurring(&self) -> bool {
         self.interval_ms() > 0
     }
 
-    /// Its interval in milliseconds.
     pub fn interval_ms(&self) -> u32 {
         self.meta("interval").and_then(|text| text.parse().ok()).unwrap_or(0)
     }
 }
 
-/// All actions, in the order in which they were made.
+/// The table of all actions, in order of creation.
 #[derive(Debug, Clone, Default)]
 pub struct Actions {
     table: Vec<Action>,
-    /// Those of no resource, by key.
+    /// The actions that belong to no resource, such as fencing, by key.
     singletons: BTreeMap<Arc<str>, ActionIdx>,
-    /// How pairs are related already.
+    /// The union of the ordering flags of each (first, then) pair, to detect duplicates.
     pairs: BTreeMap<(ActionIdx, ActionIdx), Relation>,
-    /// The actions that were borrowed for a change, while that is tracked.
+    /// The actions that were borrowed mutably, or `None` while changes are not tracked.
     changes: Option<Vec<ActionIdx>>,
 }
 
 impl std::ops::Index<ActionIdx> for Actions {
     type Output = Action;
     #[inline]
-    fn index(&self, at: ActionIdx) -> &Action {
-        &self.table[at.at()]
+    fn index(&self, index: ActionIdx) -> &Action {
+        &self.table[index.at()]
     }
 }
 
 impl std::ops::IndexMut<ActionIdx> for Actions {
     #[inline]
-    fn index_mut(&mut self, at: ActionIdx) -> &mut Action {
+    fn index_mut(&mut self, index: ActionIdx) -> &mut Action {
         if let Some(changes) = &mut self.changes {
-            changes.push(at);
+            changes.push(index);
         }
-        &mut self.table[at.at()]
+        &mut self.table[index.at()]
     }
 }
 
@@ -154,60 +146,59 @@ impl Actions {
     }
 
     /// Sets or clears a flag, which counts as a change only if it had the other value.
-    pub fn set_flag(&mut self, at: ActionIdx, flag: ActionFlags, value: bool) {
-        match (self[at].is(flag), value) {
-            (false, true) => self[at].flags.set(flag),
-            (true, false) => self[at].flags.clear(flag),
+    pub fn set_flag(&mut self, index: ActionIdx, flag: ActionFlags, value: bool) {
+        match (self[index].is(flag), value) {
+            (false, true) => self[index].flags.set(flag),
+            (true, false) => self[index].flags.clear(flag),
             _ => {}
         }
     }
 
-    /// All of them, the last first, as the reference looks at them.
+    /// All actions, newest first, which is the order of upstream's list.
     pub fn latest_first(&self) -> impl Iterator<Item = ActionIdx> + use<> {
         (0..self.table.len()).rev().map(ActionIdx::new)
     }
 
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.table.len()
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.table.is_empty()
     }
 
-    /// Adds one.
     pub fn add(&mut self, action: Action) -> ActionIdx {
-        let at = ActionIdx::new(self.table.len());
+        let index = ActionIdx::new(self.table.len());
         if action.rsc.is_none() {
-            self.singletons.insert(Arc::clone(&action.key), at);
+            self.singletons.insert(Arc::clone(&action.key), index);
         }
         self.table.push(action);
-        at
+        index
     }
 
-    /// The action of no resource that has this key.
+    /// Finds an action that belongs to no resource, such as a fencing, by its key.
     pub fn singleton(&self, key: &str) -> Option<ActionIdx> {
         self.singletons.get(key).copied()
     }
 
-    /// Relates two actions; says whether that is new.
+    /// Orders `first` before `then`, and returns whether an ordering was added. None is added if
+    /// the pair already has any of these flags.
     pub fn order(&mut self, first: ActionIdx, then: ActionIdx, how: Relation) -> bool {
         if how.is_none() {
             return false;
         }
-        let known = self.pairs.entry((first, then)).or_default();
-        if known.any(how) {
+        let existing = self.pairs.entry((first, then)).or_default();
+        if existing.any(how) {
             return false;
         }
-        known.set(how);
+        existing.set(how);
         self[first].after.push(Related { action: then, how, in_graph: false });
         self[then].before.push(Related { action: first, how, in_graph: false });
         true
     }
 
-    /// The latest action of these with this key or task, on this node where one is given.
+    /// The newest action in `among` that matches the key, task and node, as far as they are given.
+    #[deprecated = "later:latest=find_latest"]
     pub fn latest(
         &self,
         among: &[ActionIdx],
@@ -215,44 +206,48 @@ impl Actions {
         task: Option<&Task>,
         node: Option<NodeIdx>,
     ) -> Option<ActionIdx> {
-        among.iter().rev().copied().find(|at| {
-            let action = &self[*at];
+        among.iter().rev().copied().find(|index| {
+            let action = &self[*index];
             node.is_none_or(|node| action.node == Some(node))
                 && key.is_none_or(|key| action.key.eq_ignore_ascii_case(key))
                 && task.is_none_or(|task| action.task.eq_ignore_case(task))
         })
     }
 
-    /// The actions of these on this node whose key fits, the first made first; one that
-    /// has no node yet gets it.
+    /// The actions in `among` whose key matches and that are not on another node, oldest first.
+    ///
+    /// As upstream's `find_actions` does, this assigns `node` to each match that has no node yet.
+    #[deprecated = "later:matching=find_and_assign_node"]
     pub fn matching(
         &mut self,
         among: &[ActionIdx],
-        fits: impl Fn(&str) -> bool,
+        matches_key: impl Fn(&str) -> bool,
         node: Option<NodeIdx>,
     ) -> Vec<ActionIdx> {
         let mut found = Vec::new();
-        // The latest is looked at first, and only then has its node.
-        for at in among.iter().rev().copied() {
-            let action = &mut self[at];
+        // Visit the newest first, as upstream does.
+        for index in among.iter().rev().copied() {
+            let action = &mut self[index];
             let is_elsewhere = node.is_some() && action.node.is_some() && action.node != node;
-            if !is_elsewhere && fits(&action.key) {
+            if !is_elsewhere && matches_key(&action.key) {
                 action.node = action.node.or(node);
-                found.push(at);
+                found.push(index);
             }
         }
         found.reverse();
         found
     }
 
-    /// The actions of these that are on this node and whose key fits, the first made first.
+    /// The actions in `among` whose key matches and that are on exactly this node, oldest first.
+    #[deprecated = "later:exactly=find_on_node"]
     pub fn exactly(
         &self,
         among: &[ActionIdx],
-        fits: impl Fn(&str) -> bool,
+        matches_key: impl Fn(&str) -> bool,
         node: NodeIdx,
     ) -> Vec<ActionIdx> {
-        let is = |at: &ActionIdx| self[*at].node == Some(node) && fits(&self[*at].key);
+        let is =
+            |index: &ActionIdx| self[*index].node == Some(node) && matches_key(&self[*index].key);
         among.iter().copied().filter(is).collect()
     }
 }

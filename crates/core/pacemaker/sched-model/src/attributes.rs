@@ -1,4 +1,5 @@
-//! Sets of names and values, and which of them apply.
+//! Sets of name/value pairs (`instance_attributes`, `meta_attributes`, `utilization`), and their
+//! evaluation by score and rule.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,44 +9,45 @@ use pcmk_types::score::parse_score;
 
 use crate::rules::{self, Facts};
 
-/// Names and values.
+/// Evaluated name/value pairs.
 pub type Attrs = BTreeMap<Arc<str>, Arc<str>>;
 
-/// A value by its name.
+#[deprecated = "later:value=get_attr"]
 pub fn value<'a>(attrs: &'a Attrs, name: &str) -> Option<&'a str> {
     attrs.get(name).map(|value| &**value)
 }
 
-/// Sets a value, or replaces it.
+#[deprecated = "later:put=set_attr"]
 pub fn put(attrs: &mut Attrs, name: &str, value: &str) {
     attrs.insert(name.into(), value.into());
 }
 
-/// An element of a document, kept.
+/// An XML element that keeps its document alive, so that the model needs no lifetime.
 #[derive(Debug, Clone)]
+#[deprecated = "later:Element=SharedElement"]
 pub struct Element {
     document: Arc<Document>,
     node: NodeId,
 }
 
 impl Element {
-    /// Keeps an element of this document.
+    #[deprecated = "later:of=new"]
     pub fn of(document: &Arc<Document>, node: NodeRef<'_>) -> Self {
         Self { document: Arc::clone(document), node: node.id() }
     }
 
-    /// The element.
     pub fn get(&self) -> NodeRef<'_> {
         self.document.node(self.node)
     }
 
-    /// The document it is in.
     pub fn document(&self) -> &Arc<Document> {
         &self.document
     }
 }
 
-/// The element that a reference (`id-ref`) stands for, or the element itself.
+/// Resolves an `id-ref`. Returns the element itself if it has none, and `None` if the target does
+/// not exist.
+#[deprecated = "later:referenced=resolve_id_ref"]
 pub fn referenced<'a>(document: &'a Document, node: NodeRef<'a>) -> Option<NodeRef<'a>> {
     let Some(id) = node.attr("id-ref") else { return Some(node) };
     document
@@ -54,32 +56,33 @@ pub fn referenced<'a>(document: &'a Document, node: NodeRef<'a>) -> Option<NodeR
         .find(|other| other.is_element() && other.is(node.name()) && other.attr("id") == Some(id))
 }
 
-/// One set: the pairs in it, and the rule under which it applies.
+/// One set of `nvpair` elements.
 #[derive(Debug, Clone)]
 pub struct AttrSet {
     id: Arc<str>,
     score: i32,
+    /// The set's element, kept only if it has a rule to evaluate.
     element: Option<Element>,
     pairs: Vec<(Arc<str>, Arc<str>)>,
-    /// One of the values is `#default`.
-    defaults: bool,
+    /// Whether any value is `#default`.
+    has_default_value: bool,
 }
 
 fn is_default(value: &str) -> bool {
     value.eq_ignore_ascii_case("#default")
 }
 
-/// Sets of one kind, in the order in which they are looked at when nothing is overwritten.
+/// The sets of one kind that an element has, in order of precedence.
 #[derive(Debug, Clone, Default)]
 pub struct AttrSets(Vec<AttrSet>);
 
 impl AttrSets {
-    /// The sets of this name among an element's children.
+    /// Reads the children of `parent` that have the element name `name`.
     pub fn read(document: &Arc<Document>, parent: NodeRef<'_>, name: &str) -> Self {
         Self::read_many(document, parent.elements(), name)
     }
 
-    /// The sets of this name among these elements.
+    /// Reads those of `elements` that have the element name `name`.
     pub fn read_many<'a>(
         document: &Arc<Document>,
         elements: impl Iterator<Item = NodeRef<'a>>,
@@ -89,18 +92,17 @@ impl AttrSets {
             .filter(|child| child.is(name))
             .filter_map(|child| read_set(document, child))
             .collect();
-        // Later sets come first among those of one score.
+        // The highest score takes precedence, and among equal scores the later set.
         sets.reverse();
         sets.sort_by_key(|set| std::cmp::Reverse(set.score));
         Self(sets)
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Whether one of them has a rule.
+    /// Whether any set has a rule.
     pub fn have_rules(&self) -> bool {
         self.0.iter().any(|set| set.element.is_some())
     }
@@ -122,22 +124,23 @@ impl AttrSets {
         self.0.iter().flat_map(|set| &set.pairs).map(|(name, _)| &**name)
     }
 
-    /// The names that are told to have no value, by `#default`.
+    /// The names that the applicable sets reset with the value `#default`.
+    #[deprecated = "later:defaulted=names_reset_to_default"]
     pub fn defaulted(&self, facts: &Facts<'_>) -> Vec<Arc<str>> {
         let mut names = Vec::new();
-        for set in self.0.iter().filter(|set| set.defaults && set.applies(facts)) {
+        for set in self.0.iter().filter(|set| set.has_default_value && set.applies(facts)) {
             let pairs = set.pairs.iter().filter(|(_, value)| is_default(value));
             names.extend(pairs.map(|(name, _)| Arc::clone(name)));
         }
         names
     }
 
-    /// Adds what applies and is not there yet.
+    /// Adds the pairs of the applicable sets. Values that are already in `into` are kept.
     pub fn fill(&self, into: &mut Attrs, facts: &Facts<'_>) {
         self.fill_first(into, facts, None);
     }
 
-    /// As [`AttrSets::fill`], with the set of this id before all others.
+    /// As [`AttrSets::fill`], but the set whose ID is `first` takes precedence over all others.
     pub fn fill_first(&self, into: &mut Attrs, facts: &Facts<'_>, first: Option<&str>) {
         let is_first = |set: &&AttrSet| Some(&*set.id) == first;
         for set in self.0.iter().filter(is_first).chain(self.0.iter().filter(|s| !is_first(s))) {
@@ -145,10 +148,10 @@ impl AttrSets {
         }
     }
 
-    /// Adds what applies, over what is there.
+    /// Adds the pairs of the applicable sets, replacing values that are already in `into`.
     pub fn overwrite(&self, into: &mut Attrs, facts: &Facts<'_>) {
-        // The lowest score first, and among equals the later set: the reverse of a
-        // stable order by descending score, with equals turned back.
+        // Apply the lowest score first, so that the highest wins. The sort is stable, so among
+        // equal scores the earlier set in the XML is applied last and wins.
         let mut sets: Vec<&AttrSet> = self.0.iter().collect();
         sets.sort_by_key(|set| set.score);
         for set in sets {
@@ -194,7 +197,7 @@ fn read_set(document: &Arc<Document>, node: NodeRef<'_>) -> Option<AttrSet> {
         id: set.attr("id").unwrap_or_default().into(),
         score: score.unwrap_or(0),
         element: has_rule.then(|| Element::of(document, set)),
-        defaults: pairs.iter().any(|(_, value)| is_default(value)),
+        has_default_value: pairs.iter().any(|(_, value)| is_default(value)),
         pairs,
     })
 }

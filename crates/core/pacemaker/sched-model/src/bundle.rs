@@ -1,4 +1,6 @@
-//! Bundles: containers, an address and a connection for each, and a primitive inside.
+//! Reads the configuration of a bundle, and generates the definitions of its implicit resources: a
+//! container, an IP address and a remote connection for each replica, and a clone of the bundled
+//! primitive.
 
 use std::sync::Arc;
 
@@ -9,25 +11,24 @@ use pcmk_types::number::{int_at_least, integer};
 use crate::definition::{self, Definition, Kind};
 use crate::report::{Once, Reports};
 
-/// The port of pacemaker-remoted.
+/// The default port of `pacemaker-remoted`.
 const REMOTE_PORT: &str = "3121";
 const AUTHKEY: &str = "/etc/pacemaker/authkey";
-const LOG_FOLDER: &str = "/var/log/pacemaker/bundles";
+const LOG_DIR: &str = "/var/log/pacemaker/bundles";
 const REMOTED: &str = "/usr/sbin/pacemaker-remoted";
 
-/// What runs the containers.
+/// The container technology of a bundle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[deprecated = "later:Agent=ContainerAgent"]
 pub enum Agent {
-    /// Docker.
     Docker,
-    /// rkt, of old inputs.
+    /// Deprecated, and found only in old configurations.
     Rkt,
-    /// Podman.
     Podman,
 }
 
 impl Agent {
-    /// The name of its resource agent.
+    /// The name of the `ocf:heartbeat` agent that runs the containers.
     pub fn name(self) -> &'static str {
         match self {
             Self::Docker => "docker",
@@ -42,7 +43,8 @@ struct Mount {
     source: String,
     target: String,
     options: Option<String>,
-    in_subfolder: bool,
+    /// Whether each replica mounts its own subdirectory of `source` (`source-dir-root`).
+    is_per_replica: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -51,25 +53,23 @@ struct Port {
     target: String,
 }
 
-/// A bundle as it is configured.
+/// The settings of a `bundle` element.
 #[derive(Debug, Clone)]
+#[deprecated = "later:Configured=BundleConfig"]
 pub struct Configured {
-    /// What runs its containers.
     pub agent: Agent,
-    /// The image.
     pub image: Option<String>,
-    /// How many instances may be promoted; 0 where none is promotable.
+    /// The maximum number of promoted instances, or 0 if the bundle is not promotable.
     pub promoted_max: i32,
-    /// How many replicas.
     pub replicas: i32,
-    /// How many of them may be on a node.
+    /// The effective `replicas-per-host`.
     pub replicas_per_host: i32,
-    /// Whether one replica per node was configured. Where it was more, the bundle counts as
-    /// unique, also if its network leaves room for one alone.
+    /// Whether `replicas-per-host` was configured as 1. If not, the bundle is unique, even if its
+    /// network settings reduce the effective value to 1.
     pub one_per_host: bool,
-    /// The first address.
+    /// The IP address of the first replica.
     pub ip_range_start: Option<String>,
-    /// Whether there is a primitive inside, and what it is cloned as.
+    /// The implicit clone of the bundled primitive, if the bundle has one.
     pub clone: Option<Arc<Definition>>,
     run_command: Option<String>,
     options: Option<String>,
@@ -83,17 +83,17 @@ pub struct Configured {
 }
 
 impl Configured {
-    /// Whether replicas can be reached at all.
+    /// Whether the cluster can connect to the replicas.
     pub fn has_network(&self) -> bool {
         self.ip_range_start.is_some() || self.control_port.is_some()
     }
 
-    /// The port that connections go to.
+    /// The port on which `pacemaker-remoted` listens in the containers.
     pub fn port(&self) -> &str {
         self.control_port.as_deref().unwrap_or(REMOTE_PORT)
     }
 
-    /// The addresses of the replicas.
+    /// The IP addresses of `count` replicas, counting up from `ip-range-start`.
     pub fn addresses(&self, count: usize) -> Vec<Option<String>> {
         let mut last: Option<String> = None;
         let next = |last: &Option<String>| match last {
@@ -109,7 +109,7 @@ impl Configured {
             .collect()
     }
 
-    /// The entries that tell each container of all others' addresses.
+    /// The container options that add the name and address of every replica to `/etc/hosts`.
     pub fn host_entries(&self, prefix: &str, addresses: &[Option<String>]) -> String {
         let mut text = String::new();
         for (offset, ip) in addresses.iter().enumerate() {
@@ -124,7 +124,8 @@ impl Configured {
         text
     }
 
-    /// The primitive that runs a replica's container.
+    /// The definition of a replica's container resource. `prefix` is the bundle's ID.
+    #[deprecated = "later:container=container_definition"]
     pub fn container(
         &self,
         prefix: &str,
@@ -133,7 +134,7 @@ impl Configured {
         host_entries: &str,
     ) -> Option<Definition> {
         let agent = self.agent.name();
-        let id = sanitize(&format!("{prefix}-{agent}-{offset}"));
+        let id = sanitize_id(&format!("{prefix}-{agent}-{offset}"));
         let (options, mount_points) = self.run_options(prefix, offset, ip, host_entries);
         let run_command = match (&self.run_command, &self.clone) {
             (Some(command), _) => Some(command.as_str()),
@@ -151,27 +152,37 @@ impl Configured {
             ("run_cmd", run_command),
             ("monitor_cmd", Some("/bin/true")),
         ];
-        let mut made = Made::primitive(&id, "heartbeat", agent);
-        made.pairs("instance_attributes", &format!("{prefix}-attributes-{offset}"), &params);
-        made.op("monitor", "60s", None);
-        made.finish()
+        let mut builder = DefinitionBuilder::primitive(&id, "heartbeat", agent);
+        builder.add_nvpairs(
+            "instance_attributes",
+            &format!("{prefix}-attributes-{offset}"),
+            &params,
+        );
+        builder.add_op("monitor", "60s", None);
+        builder.finish()
     }
 
-    /// The primitive of a replica's address.
+    /// The definition of a replica's `IPaddr2` resource.
+    #[deprecated = "later:address=ip_definition"]
     pub fn address(&self, prefix: &str, offset: usize, ip: &str) -> Option<Definition> {
-        let id = sanitize(&format!("{prefix}-ip-{ip}"));
+        let id = sanitize_id(&format!("{prefix}-ip-{ip}"));
         let netmask = self.host_netmask.as_deref().unwrap_or("32");
         let params = [
             ("ip", Some(ip)),
             ("nic", self.host_interface.as_deref()),
             ("cidr_netmask", Some(netmask)),
         ];
-        let mut made = Made::primitive(&id, "heartbeat", "IPaddr2");
-        made.pairs("instance_attributes", &format!("{prefix}-attributes-{offset}"), &params);
-        made.op("monitor", "60s", None);
-        made.finish()
+        let mut builder = DefinitionBuilder::primitive(&id, "heartbeat", "IPaddr2");
+        builder.add_nvpairs(
+            "instance_attributes",
+            &format!("{prefix}-attributes-{offset}"),
+            &params,
+        );
+        builder.add_op("monitor", "60s", None);
+        builder.finish()
     }
 
+    /// Returns the container agent's parameters `run_opts` and `mount_points`.
     fn run_options(
         &self,
         prefix: &str,
@@ -193,11 +204,11 @@ impl Configured {
             text.push_str(&format!(" --net={network}"));
         }
         text.push_str(&format!(" {env}PCMK_remote_port={}", self.port()));
-        let mut folders = Vec::new();
+        let mut mount_points = Vec::new();
         for (volume, mount) in self.all_mounts().iter().enumerate() {
-            let source = if mount.in_subfolder {
+            let source = if mount.is_per_replica {
                 let source = format!("{}/{prefix}-{offset}", mount.source);
-                folders.push(source.clone());
+                mount_points.push(source.clone());
                 source
             } else {
                 mount.source.clone()
@@ -211,21 +222,21 @@ impl Configured {
             text.push_str(&format!(" {options}"));
         }
         text.push_str(&format!(" {host_entries}"));
-        (text, folders.join(","))
+        (text, mount_points.join(","))
     }
 
     fn all_mounts(&self) -> Vec<Mount> {
         let mut mounts = self.mounts.clone();
         if self.clone.is_some() {
-            let mount = |source: &str, target: &str, in_subfolder| Mount {
+            let mount = |source: &str, target: &str, is_per_replica| Mount {
                 source: source.to_owned(),
                 target: target.to_owned(),
                 options: None,
-                in_subfolder,
+                is_per_replica,
             };
             mounts.push(mount(AUTHKEY, AUTHKEY, false));
             if !self.mounts.iter().any(|m| m.target == "/var/log") {
-                mounts.push(mount(LOG_FOLDER, "/var/log", true));
+                mounts.push(mount(LOG_DIR, "/var/log", true));
             }
         }
         mounts
@@ -266,84 +277,89 @@ fn mount_option(rkt: bool, volume: usize, source: &str, mount: &Mount) -> String
     }
 }
 
-/// The definition of a connection to a remote node, a guest or a replica.
+/// The settings of an implicit `ocf:pacemaker:remote` resource, for a guest node or a bundle
+/// replica.
 #[derive(Debug, Clone, Copy, Default)]
+#[deprecated = "later:Connection=ConnectionConfig"]
 pub struct Connection<'a> {
-    /// The node's name.
     pub name: &'a str,
-    /// The resource that the node runs in.
+    /// The ID of the container or virtual machine resource in which the node runs.
     pub container: Option<&'a str>,
-    /// Whether the connection may be migrated, as configured.
+    /// The meta-attribute `allow-migrate`.
     pub allow_migrate: Option<&'a str>,
-    /// Whether it is managed, as configured.
+    /// The meta-attribute `is-managed`.
     pub is_managed: Option<&'a str>,
-    /// How long connecting may take.
+    /// The timeout of the start operation.
     pub connect_timeout: Option<&'a str>,
-    /// Where the node is reached.
+    /// The host name or address to connect to.
     pub server: Option<&'a str>,
-    /// At which port.
     pub port: Option<&'a str>,
 }
 
 impl Connection<'_> {
-    /// The primitive of the connection.
+    /// The definition of the connection resource.
     pub fn definition(&self) -> Option<Definition> {
-        let mut made = Made::primitive(self.name, "pacemaker", "remote");
+        let mut builder = DefinitionBuilder::primitive(self.name, "pacemaker", "remote");
         let meta = [
             ("internal_rsc", Some("true")),
             ("container", self.container),
             ("allow-migrate", self.allow_migrate),
             ("is-managed", self.is_managed),
         ];
-        made.pairs("meta_attributes", &format!("{}-meta_attributes", self.name), &meta);
+        builder.add_nvpairs("meta_attributes", &format!("{}-meta_attributes", self.name), &meta);
         if self.server.is_some() || self.port.is_some() {
             let id = format!("{}-instance_attributes", self.name);
-            made.pairs("instance_attributes", &id, &[("addr", self.server), ("port", self.port)]);
+            builder.add_nvpairs(
+                "instance_attributes",
+                &id,
+                &[("addr", self.server), ("port", self.port)],
+            );
         }
-        made.op("monitor", "30s", Some("30s"));
+        builder.add_op("monitor", "30s", Some("30s"));
         if let Some(timeout) = self.connect_timeout {
-            made.op("start", "0", Some(timeout));
+            builder.add_op("start", "0", Some(timeout));
         }
-        made.finish()
+        builder.finish()
     }
 }
 
-/// Reads a bundle; nothing where it says not what runs its containers.
+/// Reads a `bundle` element. Returns `None` if it names no container technology, or if its
+/// primitive is invalid or cannot be reached.
 pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> Option<Configured> {
-    const PLACE: &str = "pe__unpack_bundle";
+    const FUNCTION: &str = "pe__unpack_bundle";
     let name = node.attr("id").unwrap_or_default();
-    let (agent, launcher) =
+    let (agent, container) =
         [("docker", Agent::Docker), ("rkt", Agent::Rkt), ("podman", Agent::Podman)]
             .into_iter()
             .find_map(|(name, agent)| Some((agent, node.child(name)?)))?;
     let owned = |node: NodeRef<'_>, name| node.attr(name).map(str::to_owned);
-    complain_of_launcher(name, agent, launcher, reports);
-    complain_of_mappings(node, reports);
-    let promoted = launcher.attr("promoted-max").or_else(|| launcher.attr("masters"));
+    warn_of_deprecated_settings(name, agent, container, reports);
+    report_invalid_mappings(node, reports);
+    let promoted = container.attr("promoted-max").or_else(|| container.attr("masters"));
     let promoted_max = int_at_least(promoted, 0);
-    let replicas = match launcher.attr("replicas") {
+    let replicas = match container.attr("replicas") {
         None if promoted_max > 0 => promoted_max,
         value => int_at_least(value, 1),
     };
     let network = node.child("network");
-    let of_network = |name| network.and_then(|n| owned(n, name));
-    let replicas_per_host = int_at_least(launcher.attr("replicas-per-host"), 1);
+    let network_attr = |name| network.and_then(|n| owned(n, name));
+    let replicas_per_host = int_at_least(container.attr("replicas-per-host"), 1);
     let mut bundle = Configured {
         agent,
-        image: owned(launcher, "image"),
+        image: owned(container, "image"),
         promoted_max,
         replicas: bounded_replicas(name, replicas, reports),
         replicas_per_host,
         one_per_host: replicas_per_host == 1,
-        ip_range_start: of_network("ip-range-start"),
+        ip_range_start: network_attr("ip-range-start"),
         clone: None,
-        run_command: owned(launcher, "run-command"),
-        options: owned(launcher, "options"),
-        network: owned(launcher, "network"),
-        host_netmask: of_network("host-netmask"),
-        host_interface: of_network("host-interface"),
-        control_port: of_network("control-port"),
-        add_host: of_network("add-host").as_deref().and_then(parse_boolean).unwrap_or(true),
+        run_command: owned(container, "run-command"),
+        options: owned(container, "options"),
+        network: owned(container, "network"),
+        host_netmask: network_attr("host-netmask"),
+        host_interface: network_attr("host-interface"),
+        control_port: network_attr("control-port"),
+        add_host: network_attr("add-host").as_deref().and_then(parse_boolean).unwrap_or(true),
         ports: network.map(read_ports).unwrap_or_default(),
         mounts: node.child("storage").map(read_mounts).unwrap_or_default(),
     };
@@ -353,7 +369,7 @@ pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> O
                 "Cannot control {name} inside {} without either ip-range-start or control-port",
                 primitive.attr("id").unwrap_or_default()
             );
-            reports.config_error(PLACE, text);
+            reports.config_error(FUNCTION, text);
             return None;
         }
         if bundle.ip_range_start.is_none() && bundle.replicas_per_host > 1 {
@@ -363,36 +379,40 @@ pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> O
             bundle.replicas_per_host = 1;
         }
         let inner = definition::read(document, primitive, reports)?;
-        bundle.clone = Some(Arc::new(clone_of(node.attr("id")?, &bundle, inner)?));
+        bundle.clone = Some(Arc::new(clone_definition(node.attr("id")?, &bundle, inner)?));
     }
     Some(bundle)
 }
 
-/// Each replica is a node: more of them are a mistake that would cost all memory.
-const MOST_REPLICAS: i32 = 200;
+/// [SCHED-8] Each replica adds a node, so a mistyped count could exhaust memory.
+const MAX_REPLICAS: i32 = 200;
 
 fn bounded_replicas(name: &str, replicas: i32, reports: &Reports) -> i32 {
-    if replicas > MOST_REPLICAS {
-        let text = format!(
-            "Limiting replicas of {name} from {replicas} to the maximum of {MOST_REPLICAS}"
-        );
+    if replicas > MAX_REPLICAS {
+        let text =
+            format!("Limiting replicas of {name} from {replicas} to the maximum of {MAX_REPLICAS}");
         reports.tolerated_error("pe__unpack_bundle", text);
     }
-    replicas.min(MOST_REPLICAS)
+    replicas.min(MAX_REPLICAS)
 }
 
-fn complain_of_launcher(name: &str, agent: Agent, launcher: NodeRef<'_>, reports: &Reports) {
-    const PLACE: &str = "pe__unpack_bundle";
+fn warn_of_deprecated_settings(
+    name: &str,
+    agent: Agent,
+    container: NodeRef<'_>,
+    reports: &Reports,
+) {
+    const FUNCTION: &str = "pe__unpack_bundle";
     if agent == Agent::Rkt {
-        reports.once(Once::Rkt, PLACE, || {
+        reports.once(Once::Rkt, FUNCTION, || {
             format!(
                 "Support for rkt in bundles (such as {name}) is deprecated and will be removed in \
                  a future release"
             )
         });
     }
-    if launcher.attr("promoted-max").is_none() && launcher.attr("masters").is_some() {
-        reports.once(Once::BundleMasters, PLACE, || {
+    if container.attr("promoted-max").is_none() && container.attr("masters").is_some() {
+        reports.once(Once::BundleMasters, FUNCTION, || {
             format!(
                 "Support for the masters attribute (such as in {name}) is deprecated and will be \
                  removed in a future release. Use promoted-max instead."
@@ -401,7 +421,7 @@ fn complain_of_launcher(name: &str, agent: Agent, launcher: NodeRef<'_>, reports
     }
 }
 
-fn complain_of_mappings(node: NodeRef<'_>, reports: &Reports) {
+fn report_invalid_mappings(node: NodeRef<'_>, reports: &Reports) {
     let mappings = |section: &str, name: &'static str| {
         node.child(section).into_iter().flat_map(NodeRef::elements).filter(move |m| m.is(name))
     };
@@ -444,15 +464,15 @@ fn read_mounts(storage: NodeRef<'_>) -> Vec<Mount> {
                 source: source.to_owned(),
                 target: mapping.attr("target-dir")?.to_owned(),
                 options: mapping.attr("options").map(str::to_owned),
-                in_subfolder: plain.is_none(),
+                is_per_replica: plain.is_none(),
             })
         })
         .collect()
 }
 
-/// The clone that the primitives inside are instances of.
-fn clone_of(prefix: &str, bundle: &Configured, inner: Definition) -> Option<Definition> {
-    let word = if bundle.promoted_max > 0 { "master" } else { "clone" };
+/// The definition of the implicit clone of the bundled primitive.
+fn clone_definition(prefix: &str, bundle: &Configured, inner: Definition) -> Option<Definition> {
+    let suffix = if bundle.promoted_max > 0 { "master" } else { "clone" };
     let max = bundle.replicas.to_string();
     let per_host = bundle.replicas_per_host.to_string();
     let promoted_max = bundle.promoted_max.to_string();
@@ -466,14 +486,15 @@ fn clone_of(prefix: &str, bundle: &Configured, inner: Definition) -> Option<Defi
         ("promotable", promotable.then_some("true")),
         ("promoted-max", promotable.then_some(promoted_max.as_str())),
     ];
-    let mut made = Made::element("clone", &sanitize(&format!("{prefix}-{word}")));
-    made.pairs("meta_attributes", &format!("{prefix}-clone-meta"), &meta);
-    let mut clone = made.finish_as(Kind::Clone)?;
+    let mut builder =
+        DefinitionBuilder::element("clone", &sanitize_id(&format!("{prefix}-{suffix}")));
+    builder.add_nvpairs("meta_attributes", &format!("{prefix}-clone-meta"), &meta);
+    let mut clone = builder.finish_as(Kind::Clone)?;
     clone.children = vec![Arc::new(inner)];
     Some(clone)
 }
 
-/// The next address of a range; nothing after its end.
+/// The IPv4 address after `last`, skipping .0 and .255. Returns `None` at the end of the range.
 fn next_ip(last: &str) -> Option<String> {
     let mut octets = [0_u32; 4];
     let mut parts = last.split('.');
@@ -491,19 +512,19 @@ fn next_ip(last: &str) -> Option<String> {
     }
 }
 
-/// An id with what ids may not have made into points.
-fn sanitize(id: &str) -> String {
+/// Replaces the characters that an XML ID must not contain.
+fn sanitize_id(id: &str) -> String {
     id.replace([':', '#'], ".")
 }
 
-/// An element in the making, to be read as if it had been configured.
-struct Made {
+/// Builds the XML of an implicit resource, which is then read like a configured one.
+struct DefinitionBuilder {
     document: Document,
     ops: Option<ha_xml::NodeId>,
     id: String,
 }
 
-impl Made {
+impl DefinitionBuilder {
     fn element(name: &str, id: &str) -> Self {
         let mut document = Document::new(name).expect("a name of ours");
         let root = document.root().id();
@@ -512,31 +533,34 @@ impl Made {
     }
 
     fn primitive(id: &str, provider: &str, kind: &str) -> Self {
-        let mut made = Self::element("primitive", id);
-        let root = made.document.root().id();
-        made.attrs(root, &[("class", "ocf"), ("provider", provider), ("type", kind)]);
-        made
+        let mut builder = Self::element("primitive", id);
+        let root = builder.document.root().id();
+        builder.set_attrs(root, &[("class", "ocf"), ("provider", provider), ("type", kind)]);
+        builder
     }
 
-    fn attrs(&mut self, node: ha_xml::NodeId, attrs: &[(&str, &str)]) {
+    fn set_attrs(&mut self, node: ha_xml::NodeId, attrs: &[(&str, &str)]) {
         for (name, value) in attrs {
-            // A value that no attribute can hold came from no document.
+            // The values come from the CIB, so XML can represent them.
             let _ = self.document.set_attr(node, name, value);
         }
     }
 
-    fn pairs(&mut self, set: &str, id: &str, pairs: &[(&str, Option<&str>)]) {
+    fn add_nvpairs(&mut self, set: &str, id: &str, pairs: &[(&str, Option<&str>)]) {
         let root = self.document.root().id();
         let Ok(set) = self.document.add_element(root, set) else { return };
-        self.attrs(set, &[("id", id)]);
+        self.set_attrs(set, &[("id", id)]);
         for (name, value) in pairs {
             let Some(value) = value else { continue };
             let Ok(pair) = self.document.add_element(set, "nvpair") else { return };
-            self.attrs(pair, &[("id", &format!("{id}-{name}")), ("name", name), ("value", value)]);
+            self.set_attrs(
+                pair,
+                &[("id", &format!("{id}-{name}")), ("name", name), ("value", value)],
+            );
         }
     }
 
-    fn op(&mut self, name: &str, interval: &str, timeout: Option<&str>) {
+    fn add_op(&mut self, name: &str, interval: &str, timeout: Option<&str>) {
         let root = self.document.root().id();
         let ops = match self.ops {
             Some(ops) => ops,
@@ -548,9 +572,9 @@ impl Made {
         self.ops = Some(ops);
         let Ok(op) = self.document.add_element(ops, "op") else { return };
         let id = format!("{}-{name}-{interval}", self.id);
-        self.attrs(op, &[("id", &id), ("interval", interval), ("name", name)]);
+        self.set_attrs(op, &[("id", &id), ("interval", interval), ("name", name)]);
         if let Some(timeout) = timeout {
-            self.attrs(op, &[("timeout", timeout)]);
+            self.set_attrs(op, &[("timeout", timeout)]);
         }
     }
 

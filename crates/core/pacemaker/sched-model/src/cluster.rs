@@ -1,4 +1,4 @@
-//! The cluster: all tables, and what is asked of them.
+//! The cluster model: the tables of nodes, resources and actions, and queries over them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,110 +23,110 @@ use crate::report::Reports;
 use crate::resource::Resource;
 use crate::role::{NoQuorum, Role};
 
-/// A ticket and what is known of it.
+/// The state of a ticket.
 #[derive(Debug, Clone, Default)]
 pub struct Ticket {
-    /// It is granted to this site.
+    /// Whether the ticket is granted to this site.
     pub granted: bool,
-    /// It is granted, and not used.
+    /// Whether the ticket is in standby, so that its resources stop without the loss policy.
     pub standby: bool,
-    /// When it was granted last.
+    /// When the ticket was last granted, in seconds since the epoch.
     pub last_granted: Option<i64>,
 }
 
-/// A check of parameters that must wait until a replica's container is placed.
+/// A comparison of parameter digests that is deferred until a replica's container is assigned,
+/// because the connection's address depends on the container's node.
 #[derive(Debug, Clone, Copy)]
 pub struct ParamCheck {
-    /// The resource.
     pub rsc: RscIdx,
-    /// The node.
     pub node: NodeIdx,
-    /// The history entry.
     pub entry: crate::history::EntryId,
-    /// Whether it is the last failure that is checked, rather than what is active.
+    /// Whether the entry is the last failure, rather than an active operation.
     pub last_failure: bool,
 }
 
 /// A resource that may be active on a node, and that a probe has yet to verify there.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Claimed {
+pub(crate) struct PendingClaim {
     pub(crate) node: NodeIdx,
     /// The resource's ID in the history.
     pub(crate) name: Arc<str>,
 }
 
-/// The cluster as its configuration and status describe it.
+/// The cluster that a CIB describes, as Pacemaker's `pcmk_scheduler_t` holds it.
 #[derive(Debug, Clone)]
 pub struct Cluster {
-    /// The document.
+    /// The CIB, converted to the current syntax if the feature set requires that.
     pub document: Arc<Document>,
-    /// Seconds since the epoch.
+    /// The time of the calculation, in seconds since the epoch.
     pub now: i64,
-    /// How far local time is east of UTC, in seconds.
+    /// The offset of local time east of UTC, in seconds.
     pub utc_offset_s: i32,
     /// The feature set whose behaviour applies, and that actions are written with.
     pub feature_set: FeatureSet,
-    /// What is wrong with the configuration, and worth telling of the cluster.
+    /// The configuration problems and log messages that have been collected so far.
     pub reports: Reports,
-    /// The options.
     pub options: Options,
-    /// Whether there is quorum.
     pub quorate: bool,
-    /// Whether private parameters are left out when parameters are compared.
+    /// Whether private parameters were masked in the input, so that digests must also be compared
+    /// without them.
     pub sanitized: bool,
     /// The matcher for `rsc-pattern`.
     pub patterns: Option<&'static dyn crate::Patterns>,
-    /// Nodes.
     pub nodes: Vec<Node>,
-    /// Nodes in the order of their names.
+    /// All nodes, sorted by name.
     pub node_order: Vec<NodeIdx>,
-    /// Whether there are remote nodes.
+    /// Whether there is any Pacemaker Remote node, including guest and bundle nodes.
     pub have_remote_nodes: bool,
-    /// Resources.
     pub resources: Vec<Resource>,
-    /// Those that are in no other, in the order in which they are looked at.
+    /// The resources without a parent: the configured ones by descending priority, then orphans.
+    #[deprecated = "later:top=top_level"]
     pub top: Vec<RscIdx>,
-    /// Resources by id and by the name their history has.
+    /// The index of resources by ID and by history ID.
     pub names: Names,
-    /// The first resource made of each definition, by the id of that.
+    /// The first resource that was created from each definition, by the definition's ID.
+    #[deprecated = "later:first_made=first_instances"]
     pub first_made: BTreeMap<Arc<str>, RscIdx>,
-    /// Resources made from a template.
+    /// The IDs of the resources that use each template.
     pub templates: BTreeMap<Arc<str>, Vec<Arc<str>>>,
-    /// Tags and what they refer to.
+    /// The IDs that each tag refers to.
     pub tags: BTreeMap<Arc<str>, Vec<Arc<str>>>,
-    /// Tickets.
     pub tickets: BTreeMap<Arc<str>, Ticket>,
-    /// Actions.
     pub actions: Actions,
-    /// The history of all nodes.
+    /// The node states and resource histories of the status section.
     pub histories: Histories,
-    pub(crate) claims: BTreeSet<Claimed>,
+    pub(crate) claims: BTreeSet<PendingClaim>,
+    /// The histories that consist only of a claim and are yet to be unpacked.
     pub(crate) unread_claims: Vec<(NodeIdx, RscHistory, ClaimEntry)>,
     /// The histories of instances that are waiting for post-notifications.
     pub owed_notifications: Vec<(NodeIdx, RscHistory)>,
     /// What the planner has added to the input.
     pub verdict: Verdict,
-    /// Failed operations, with the node and the resource.
+    /// The failed operations that status output lists.
+    #[deprecated = "later:failed=failed_ops"]
     pub failed: Vec<crate::history::FailedOp>,
-    /// Defaults of all operations.
+    /// The meta-attributes in `op_defaults`.
     pub op_defaults: AttrSets,
-    /// Defaults of all resources: meta-attributes.
+    /// The meta-attributes in `rsc_defaults`.
     pub rsc_defaults: AttrSets,
-    /// Defaults of all resources: parameters.
+    /// The instance attributes in `rsc_defaults`, which are deprecated.
     pub rsc_default_params: AttrSets,
-    /// Bundles' containers that must be stopped.
+    /// Bundle containers that must stop after a failure. The stops are created when all history has
+    /// been unpacked, because only then is each container's node known.
+    #[deprecated = "later:stop_needed=containers_to_stop"]
     pub stop_needed: Vec<RscIdx>,
-    /// Checks that wait.
     pub param_checks: Vec<ParamCheck>,
-    /// Digests of parameters that have been worked out.
+    /// A cache of parameter digests.
+    #[deprecated = "later:known_digests=digest_cache"]
     pub known_digests: KnownDigests,
-    /// When to look again, in seconds since the epoch.
+    /// When the scheduler must run again at the latest, in seconds since the epoch.
     pub recheck_by: Option<i64>,
-    /// When a rule's answer changes next.
+    /// When the result of a date rule changes next.
+    #[deprecated = "later:due=next_rule_change"]
     pub due: crate::rules::Due,
-    /// Why all is as it is, where somebody asked.
+    /// The causes of scores and fencing. They are recorded only for an explanation.
     pub reasons: Option<Box<crate::reasons::Ledger>>,
-    /// What is to be told to who asks for a simulation.
+    /// Informational lines for `crm_simulate` to print.
     pub messages: Vec<String>,
 }
 
@@ -160,22 +160,23 @@ impl std::ops::IndexMut<NodeIdx> for Cluster {
     }
 }
 
-/// Nodes.
+/// Queries about nodes.
 impl Cluster {
-    /// The node of this name.
+    /// Finds a node by name, ignoring case.
     pub fn node_named(&self, name: &str) -> Option<NodeIdx> {
         let is = |node: &NodeIdx| self[*node].name.eq_ignore_ascii_case(name);
         self.node_order.iter().copied().find(is)
     }
 
-    /// The node of this id, or else of this name.
+    /// Finds a node by ID, or else by name.
+    #[deprecated = "later:node_with=find_node"]
     pub fn node_with(&self, id: &str, name: Option<&str>) -> Option<NodeIdx> {
         let is = |node: &NodeIdx| self[*node].id.eq_ignore_ascii_case(id);
         let by_id = self.node_order.iter().copied().find(is);
         by_id.or_else(|| name.and_then(|name| self.node_named(name)))
     }
 
-    /// The container of a guest node, or of a replica's.
+    /// The container resource of a guest node or bundle node.
     pub fn guest_container(&self, node: NodeIdx) -> Option<RscIdx> {
         if self[node].kind != NodeKind::Remote {
             return None;
@@ -183,33 +184,34 @@ impl Cluster {
         self[self[node].connection?].container
     }
 
-    /// Whether a node is a guest, or a bundle's replica.
+    /// Whether a node is a guest node or a bundle node.
     pub fn is_guest(&self, node: NodeIdx) -> bool {
         self.guest_container(node).is_some()
     }
 
-    /// Whether a node is remote, and no guest.
+    /// Whether a node is a remote node in the narrow sense: neither a guest nor a bundle node.
     pub fn is_remote_node(&self, node: NodeIdx) -> bool {
         self[node].is_remote() && !self.is_guest(node)
     }
 
-    /// Whether a node is a bundle's replica.
+    /// Whether a node is a replica of a bundle.
     pub fn is_bundle_node(&self, node: NodeIdx) -> bool {
         self.is_guest(node) && self[node].connection.is_some_and(|rsc| self.is_bundled(rsc))
     }
 
-    /// Whether anything can run on a node.
+    /// Whether a node can run resources.
     pub fn is_available(&self, node: NodeIdx) -> bool {
         let node = &self[node];
         node.online && !node.shutdown && !node.unclean && !node.standby && !node.maintenance
     }
 
-    /// Whether a resource can run where it has this entry.
+    /// Whether a node is available and a resource's entry for it has no negative score.
     pub fn is_usable(&self, node: NodeIdx, entry: &Entry) -> bool {
         self.is_available(node) && entry.score >= 0
     }
 
-    /// Whether fencing a node is possible.
+    /// Whether this partition can fence a node. A guest node is fenced by stopping its container,
+    /// so each host of the container must be online or fenceable.
     pub fn can_fence(&self, node: NodeIdx) -> bool {
         if let Some(container) = self.guest_container(node) {
             let hosts = &self[container].running_on;
@@ -229,7 +231,9 @@ impl Cluster {
         connection.is_some_and(|rsc| self[rsc].allowed.iter().any(|(host, _)| !self[host].online))
     }
 
-    /// A node's attribute; of a guest's host where the target says so.
+    /// A node attribute. If `target`, the resource's `container-attribute-target`, is `host`, a
+    /// guest node's attribute is read from its host: the assigned host if `assigned` is true, and
+    /// the current one otherwise.
     pub fn node_attr(
         &self,
         node: NodeIdx,
@@ -248,17 +252,18 @@ impl Cluster {
         value(&self[host].attrs, name)
     }
 
-    /// An attribute of a node itself.
+    /// A node attribute, without the redirection of [`Cluster::node_attr`].
     pub fn own_attr(&self, node: NodeIdx, name: &str) -> Option<&str> {
         value(&self[node].attrs, name)
     }
 
-    /// Whether somebody asked a node to leave.
+    /// Whether the node's `shutdown` attribute is set.
     pub fn shutdown_requested(&self, node: NodeIdx) -> bool {
         self.own_attr(node, "shutdown").is_some_and(|value| value != "0")
     }
 
-    /// What rules know of the cluster.
+    /// The cluster-wide inputs for evaluating rules.
+    #[deprecated = "later:facts=rule_context"]
     pub fn facts(&self) -> crate::rules::Facts<'_> {
         crate::rules::Facts {
             now: self.now,
@@ -270,7 +275,8 @@ impl Cluster {
         }
     }
 
-    /// Asks to be run again at this time, if that is sooner than others have asked for.
+    /// Requests another scheduler run at this time, unless it has passed or an earlier run is
+    /// requested.
     pub fn recheck_at(&mut self, time: i64) {
         if time > self.now && self.recheck_by.is_none_or(|by| by > time) {
             self.recheck_by = Some(time);
@@ -278,14 +284,14 @@ impl Cluster {
     }
 }
 
-/// Resources.
+/// Queries about resources.
 impl Cluster {
-    /// The resource of this id, or that has this name in the history.
+    /// Finds a resource by ID or by history ID.
     pub fn find(&self, name: &str) -> Option<RscIdx> {
         self.names.of(name).first().copied()
     }
 
-    /// Gives a resource the name that its history has.
+    /// Sets the ID under which a resource appears in the history, and updates the index.
     pub fn set_history_name(&mut self, rsc: RscIdx, name: Option<&str>) {
         let name: Option<Arc<str>> = name.map(Into::into);
         let old = std::mem::replace(&mut self[rsc].history_name, name.clone());
@@ -297,7 +303,7 @@ impl Cluster {
         }
     }
 
-    /// The outermost that a resource is in, short of a bundle.
+    /// The topmost ancestor of a resource that is not a bundle, or else the resource itself.
     pub fn uber_parent(&self, rsc: RscIdx) -> RscIdx {
         let mut at = rsc;
         while let Some(parent) = self[at].parent {
@@ -309,7 +315,7 @@ impl Cluster {
         at
     }
 
-    /// The outermost that a resource is in, a bundle included.
+    /// The topmost ancestor of a resource, which can be a bundle, or else the resource itself.
     pub fn outermost(&self, rsc: RscIdx) -> RscIdx {
         let mut at = rsc;
         while let Some(parent) = self[at].parent {
@@ -318,12 +324,12 @@ impl Cluster {
         at
     }
 
-    /// Whether a resource is a bundle or in one.
+    /// Whether a resource is a bundle or part of one.
     pub fn is_bundled(&self, rsc: RscIdx) -> bool {
         self[self.outermost(rsc)].kind() == Kind::Bundle
     }
 
-    /// Whether one resource is in another.
+    /// Whether `rsc` is a descendant of `outer`.
     pub fn is_inside(&self, rsc: RscIdx, outer: RscIdx) -> bool {
         let mut at = self[rsc].parent;
         while let Some(parent) = at {
@@ -335,43 +341,44 @@ impl Cluster {
         false
     }
 
-    /// Whether it is a clone whose instances cannot be told apart.
+    /// Whether a resource is a clone with `globally-unique=false`.
     pub fn is_anonymous_clone(&self, rsc: RscIdx) -> bool {
         self[rsc].kind() == Kind::Clone && !self[rsc].is(RscFlags::UNIQUE)
     }
 
-    /// Whether it is a clone whose instances can be told apart.
+    /// Whether a resource is a clone with `globally-unique=true`.
     pub fn is_unique_clone(&self, rsc: RscIdx) -> bool {
         self[rsc].kind() == Kind::Clone && self[rsc].is(RscFlags::UNIQUE)
     }
 
-    /// Whether what a resource is in, or it itself, can be promoted.
+    /// Whether a resource is a promotable clone or part of one.
     pub fn top_is_promotable(&self, rsc: RscIdx) -> bool {
         self[self.uber_parent(rsc)].is(RscFlags::PROMOTABLE)
     }
 
-    /// The clone of the primitive in a bundle.
+    /// The implicit clone of the bundle that `rsc` is or belongs to.
     pub fn bundled_resource(&self, rsc: RscIdx) -> Option<RscIdx> {
         self[self.outermost(rsc)].as_bundle()?.child
     }
 
-    /// The primitive in the container of a replica.
+    /// The instance of the bundled primitive that runs in a replica's container.
+    #[deprecated = "later:in_container=primitive_in_container"]
     pub fn in_container(&self, container: RscIdx) -> Option<RscIdx> {
         let bundle = self[self.outermost(container)].as_bundle()?;
         bundle.replicas.iter().find(|replica| replica.container == container)?.child
     }
 
-    /// Whether one of these flags is set on a resource or anything in it.
+    /// Whether a resource or any of its descendants has all of these flags.
     pub fn any_has(&self, rsc: RscIdx, flags: RscFlags) -> bool {
         self[rsc].is(flags) || self[rsc].children.iter().any(|child| self.any_has(*child, flags))
     }
 
-    /// Whether these flags are set on a resource and all that is in it.
+    /// Whether a resource and all of its descendants have these flags.
     pub fn all_have(&self, rsc: RscIdx, flags: RscFlags) -> bool {
         self[rsc].is(flags) && self[rsc].children.iter().all(|child| self.all_have(*child, flags))
     }
 
-    /// Sets flags on a resource and all that is in it.
+    /// Sets flags on a resource and all of its descendants.
     pub fn set_all(&mut self, rsc: RscIdx, flags: RscFlags) {
         self[rsc].flags.set(flags);
         for child in self[rsc].children.clone() {
@@ -379,8 +386,12 @@ impl Cluster {
         }
     }
 
-    /// The node that a resource counts as being active on, how many there are, and how
-    /// many of them are online and clean.
+    /// Returns a resource's current node, the number of nodes on which it is active, and how many
+    /// of those are online and clean.
+    ///
+    /// If there are several nodes, the current one is the source of a partial migration, or a clean
+    /// node if the resource does not require fencing, or else the first. A bundle is active where
+    /// its containers are.
     pub fn active_node(&self, rsc: RscIdx) -> (Option<NodeIdx>, usize, usize) {
         let nodes: Vec<NodeIdx> = match self[rsc].as_bundle() {
             None => self[rsc].running_on.clone(),
@@ -404,7 +415,7 @@ impl Cluster {
             }
         };
         let resource = &self[rsc];
-        let happy = |node: NodeIdx| self[node].online && !self[node].unclean;
+        let is_clean = |node: NodeIdx| self[node].online && !self[node].unclean;
         let mut active: Option<NodeIdx> = None;
         for node in nodes.iter().copied() {
             if resource.partial_source.is_some() {
@@ -412,44 +423,45 @@ impl Cluster {
                     active = Some(node);
                 }
             } else if !resource.is(RscFlags::NEEDS_FENCING)
-                && happy(node)
-                && active.is_none_or(|active| !happy(active))
+                && is_clean(node)
+                && active.is_none_or(|active| !is_clean(active))
             {
                 active = Some(node);
             }
             active = active.or(Some(node));
         }
-        let clean = nodes.iter().filter(|node| happy(**node)).count();
+        let clean = nodes.iter().filter(|node| is_clean(**node)).count();
         (active, nodes.len(), clean)
     }
 
-    /// The node that a resource counts as being active on.
+    /// The node on which a resource is active. [`Cluster::active_node`] chooses among several.
     pub fn current_node(&self, rsc: RscIdx) -> Option<NodeIdx> {
         self.active_node(rsc).0
     }
 
-    /// On how many nodes a resource counts as being active.
+    /// The number of nodes on which a resource is active. Unclean and offline nodes count only if
+    /// the resource requires fencing.
     pub fn active_count(&self, rsc: RscIdx) -> usize {
         let (_, all, clean) = self.active_node(rsc);
         if self[rsc].is(RscFlags::NEEDS_FENCING) { all } else { clean }
     }
 
-    /// Where a resource and all that is in it are.
-    pub fn locations(&self, rsc: RscIdx, whence: Whence) -> Vec<NodeIdx> {
+    /// The nodes of a primitive, or of all primitives in a collective resource.
+    pub fn locations(&self, rsc: RscIdx, kind: Whence) -> Vec<NodeIdx> {
         let mut nodes = Vec::new();
-        self.add_locations(rsc, whence, &mut nodes);
+        self.add_locations(rsc, kind, &mut nodes);
         nodes
     }
 
-    /// The one node that a resource and all that is in it are on.
-    pub fn location(&self, rsc: RscIdx, whence: Whence) -> Option<NodeIdx> {
-        match self.locations(rsc, whence)[..] {
+    /// As [`Cluster::locations`], but `None` unless there is exactly one node.
+    pub fn location(&self, rsc: RscIdx, kind: Whence) -> Option<NodeIdx> {
+        match self.locations(rsc, kind)[..] {
             [one] => Some(one),
             _ => None,
         }
     }
 
-    fn add_locations(&self, rsc: RscIdx, whence: Whence, nodes: &mut Vec<NodeIdx>) {
+    fn add_locations(&self, rsc: RscIdx, kind: Whence, nodes: &mut Vec<NodeIdx>) {
         let resource = &self[rsc];
         let mut add = |node: NodeIdx| {
             if !nodes.contains(&node) {
@@ -458,11 +470,11 @@ impl Cluster {
         };
         if !resource.children.is_empty() {
             for child in &resource.children {
-                self.add_locations(*child, whence, nodes);
+                self.add_locations(*child, kind, nodes);
             }
             return;
         }
-        match whence {
+        match kind {
             Whence::Assigned => resource.assigned_node().into_iter().for_each(add),
             Whence::Current => resource.running_on.iter().copied().for_each(add),
             Whence::CurrentOrPending => {
@@ -472,7 +484,8 @@ impl Cluster {
         }
     }
 
-    /// The highest role of a resource and what is in it, now or next.
+    /// The current or next role of a resource. For a group or clone it is the highest role among
+    /// the members, and for a bundle it is unknown.
     pub fn state(&self, rsc: RscIdx, current: bool) -> Role {
         let resource = &self[rsc];
         let own = if current { resource.role } else { resource.next_role };
@@ -487,7 +500,8 @@ impl Cluster {
         }
     }
 
-    /// Whether a resource is active: all of it, or something in it.
+    /// Whether a resource is active. A collective resource needs all of its members to be active if
+    /// `all` is true, and any member otherwise.
     pub fn is_active(&self, rsc: RscIdx, all: bool) -> bool {
         let resource = &self[rsc];
         match resource.kind() {
@@ -517,24 +531,25 @@ impl Cluster {
         }
     }
 
-    /// Changes a resource's score on a node, and that of all that is in it.
+    /// Adds to the score of a resource and its descendants on a node, which becomes an allowed node
+    /// if it was not.
     pub fn add_score(&mut self, rsc: RscIdx, node: NodeIdx, score: i32) {
         for child in self[rsc].children.clone() {
             self.add_score(child, node, score);
         }
-        let fresh = Entry::scored(self[node].score, self[node].discovery);
+        let base = Entry::scored(self[node].score, self[node].discovery);
         let allowed = &mut self[rsc].allowed;
         match allowed.get_mut(node) {
             Some(entry) => entry.score = add_scores(entry.score, score),
             None => {
-                let score = add_scores(fresh.score, score);
-                allowed.insert(node, Entry { score, ..fresh });
+                let score = add_scores(base.score, score);
+                allowed.insert(node, Entry { score, ..base });
             }
         }
         self.entered(rsc, node, score);
     }
 
-    /// Changes a resource's score on all nodes, and that of all that is in it.
+    /// As [`Cluster::add_score`] for every node. A ban also cancels the resource's assignment.
     pub fn add_score_everywhere(&mut self, rsc: RscIdx, score: i32) {
         for node in self.node_order.clone() {
             self.add_score(rsc, node, score);
@@ -544,7 +559,8 @@ impl Cluster {
         }
     }
 
-    /// Lets a resource, and all that is in it, run on all nodes that nothing speaks against.
+    /// Allows a resource and its descendants on all nodes, as `symmetric-cluster` does. Resources
+    /// with exclusive discovery and nodes that are never probed are skipped.
     pub fn allow_by_default(&mut self, rsc: RscIdx) {
         for node in self.node_order.clone() {
             self.allow_node_by_default(rsc, node);
@@ -559,14 +575,15 @@ impl Cluster {
         for child in self[rsc].children.clone() {
             self.allow_node_by_default(child, node);
         }
-        let fresh = Entry::scored(self[node].score, self[node].discovery);
+        let base = Entry::scored(self[node].score, self[node].discovery);
         if !self[rsc].allowed.has(node) {
-            let score = add_scores(fresh.score, 0);
-            self[rsc].allowed.insert(node, Entry { score, ..fresh });
+            let score = add_scores(base.score, 0);
+            self[rsc].allowed.insert(node, Entry { score, ..base });
         }
     }
 
-    /// The filler of a container that is a connection to a guest node.
+    /// The connection resource of the guest node that runs in `container`.
+    #[deprecated = "later:guest_in=guest_connection"]
     pub fn guest_in(&self, container: RscIdx) -> Option<RscIdx> {
         if !self.have_remote_nodes {
             return None;
@@ -574,19 +591,19 @@ impl Cluster {
         self[container].fillers.iter().copied().find(|filler| self[*filler].is_remote_node)
     }
 
-    /// Attributes of a node, or none.
     pub fn attrs_of(&self, node: Option<NodeIdx>) -> Option<&Attrs> {
         node.map(|node| &self[node].attrs)
     }
 }
 
-/// Which place of a resource is meant.
+/// Selects the nodes that [`Cluster::locations`] returns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[deprecated = "later:Whence=LocationKind"]
 pub enum Whence {
-    /// Where it has been placed.
+    /// The node to which the resource is assigned.
     Assigned,
-    /// Where it is active.
+    /// The nodes on which the resource is active.
     Current,
-    /// Where it is active, or something is being done with it.
+    /// The nodes on which the resource is active or has a pending operation.
     CurrentOrPending,
 }

@@ -1,4 +1,5 @@
-//! Actions in the making: what each needs, and whether it can be run.
+//! Creates resource, cluster and fencing actions, and determines whether each is optional and
+//! runnable.
 
 use std::sync::Arc;
 
@@ -16,11 +17,12 @@ use crate::node::NodeKind;
 use crate::role::{NoQuorum, OnFail, Requires, Role};
 use crate::rules::Facts;
 
-/// Actions of resources.
-const UNRUNNABLE: &str = "update_resource_action_runnable";
+/// The upstream function that logs why an action is unrunnable.
+const RUNNABLE_FUNCTION: &str = "update_resource_action_runnable";
 
 impl Cluster {
-    /// The action of a resource that has this key, on this node; made if there is none.
+    /// Finds or creates a resource's action with this key on this node, and updates its flags. This
+    /// corresponds to upstream's `custom_action`.
     pub fn rsc_action(
         &mut self,
         rsc: RscIdx,
@@ -29,19 +31,19 @@ impl Cluster {
         node: Option<NodeIdx>,
         optional: bool,
     ) -> ActionIdx {
-        let known = std::mem::take(&mut self[rsc].actions);
+        let existing = std::mem::take(&mut self[rsc].actions);
         let found = self
             .actions
-            .matching(&known, |known| known.eq_ignore_ascii_case(key), node)
+            .matching(&existing, |existing| existing.eq_ignore_ascii_case(key), node)
             .first()
             .copied();
-        self[rsc].actions = known;
+        self[rsc].actions = existing;
         let action =
-            found.unwrap_or_else(|| self.make_action(Some(rsc), key, task, node, optional));
+            found.unwrap_or_else(|| self.create_action(Some(rsc), key, task, node, optional));
         self.update_optional(action, optional);
-        let made = &self.actions[action];
-        if let (Some(node), Some(op)) = (made.node, made.op)
-            && !made.is(ActionFlags::ATTRS_EVALUATED)
+        let current = &self.actions[action];
+        if let (Some(node), Some(op)) = (current.node, current.op)
+            && !current.is(ActionFlags::ATTRS_EVALUATED)
         {
             let facts = Facts { node: Some(&self[node].attrs), ..self.facts() };
             let mut params = Attrs::new();
@@ -66,7 +68,7 @@ impl Cluster {
         action
     }
 
-    /// The action of a resource for a task that does not recur.
+    /// As [`Cluster::rsc_action`], for a non-recurring task.
     pub fn task_action(
         &mut self,
         rsc: RscIdx,
@@ -78,7 +80,7 @@ impl Cluster {
         self.rsc_action(rsc, &key, task, node, optional)
     }
 
-    /// An action of a resource that nothing is run for.
+    /// Finds or creates a pseudo-action of a resource, which exists only to be ordered.
     pub fn pseudo_action(
         &mut self,
         rsc: RscIdx,
@@ -94,26 +96,27 @@ impl Cluster {
         action
     }
 
-    /// The actions of a resource for a task that does not recur, the first made first.
+    /// A resource's actions for a non-recurring task, oldest first. Those without a node are
+    /// assigned to `node`.
     pub fn actions_for(
         &mut self,
         rsc: RscIdx,
         task: &Task,
         node: Option<NodeIdx>,
     ) -> Vec<ActionIdx> {
-        let (id, known) = (Arc::clone(&self[rsc].id), std::mem::take(&mut self[rsc].actions));
-        let found = self.actions.matching(&known, |key| is_key_of(key, &id, task), node);
-        self[rsc].actions = known;
+        let (id, existing) = (Arc::clone(&self[rsc].id), std::mem::take(&mut self[rsc].actions));
+        let found = self.actions.matching(&existing, |key| is_key_of(key, &id, task), node);
+        self[rsc].actions = existing;
         found
     }
 
-    /// The actions of a resource for a task that are on this node and no other.
+    /// A resource's actions for a non-recurring task that are on exactly this node.
     pub fn actions_on(&self, rsc: RscIdx, task: &Task, node: NodeIdx) -> Vec<ActionIdx> {
         let resource = &self[rsc];
         self.actions.exactly(&resource.actions, |key| is_key_of(key, &resource.id, task), node)
     }
 
-    /// The latest action of a resource for a task.
+    /// A resource's newest action for a task.
     pub fn latest_action(
         &self,
         rsc: RscIdx,
@@ -123,7 +126,7 @@ impl Cluster {
         self.actions.latest(&self[rsc].actions, None, Some(task), node)
     }
 
-    fn make_action(
+    fn create_action(
         &mut self,
         rsc: Option<RscIdx>,
         key: &str,
@@ -160,7 +163,7 @@ impl Cluster {
             action.flags.set(ActionFlags::OPTIONAL);
         }
         if let Some(rsc) = rsc {
-            self.read_operation(&mut action, rsc);
+            self.apply_operation_config(&mut action, rsc);
         }
         let index = self.actions.add(action);
         if let Some(rsc) = rsc {
@@ -169,8 +172,9 @@ impl Cluster {
         index
     }
 
-    /// What the configuration says of an action.
-    fn read_operation(&mut self, action: &mut Action, rsc: RscIdx) {
+    /// Applies the operation's configuration to a new action: its meta-attributes, `requires` and
+    /// `on-fail`.
+    fn apply_operation_config(&mut self, action: &mut Action, rsc: RscIdx) {
         let interval_ms = split_op_key(&action.key).map_or(0, |(_, _, interval)| interval);
         let def = Arc::clone(&self[rsc].def);
         let mut config = def.op(&action.task, interval_ms, true);
@@ -180,19 +184,21 @@ impl Cluster {
         action.op = config.and_then(|op| def.ops.iter().position(|other| std::ptr::eq(other, op)));
         action.meta = self.op_meta(rsc, action.node, &action.task, interval_ms, config);
         action.needs = self.op_requires(rsc, &action.task);
-        let word = action.meta("on-fail");
-        action.on_fail = self.parse_on_fail(rsc, &action.task, interval_ms, word);
+        let configured = action.meta("on-fail");
+        action.on_fail = self.parse_on_fail(rsc, &action.task, interval_ms, configured);
         action.fail_role = self.role_after_failure(rsc, &action.task, action.on_fail, &action.meta);
     }
 
+    /// Once an action is required it stays required. A non-recurring action of an unmanaged
+    /// resource is the exception: it is always optional.
     fn update_optional(&mut self, action: ActionIdx, optional: bool) {
-        let at = &self.actions[action];
-        let unmanaged = at.rsc.is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED));
-        let left_alone = unmanaged
-            && at.node.is_some()
-            && !at.is(ActionFlags::PSEUDO)
-            && at.meta("interval").is_none();
-        if left_alone {
+        let current = &self.actions[action];
+        let unmanaged = current.rsc.is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED));
+        let stays_optional = unmanaged
+            && current.node.is_some()
+            && !current.is(ActionFlags::PSEUDO)
+            && current.meta("interval").is_none();
+        if stays_optional {
             self.actions[action].flags.set(ActionFlags::OPTIONAL);
         } else if !optional {
             self.actions[action].flags.clear(ActionFlags::OPTIONAL);
@@ -200,30 +206,33 @@ impl Cluster {
     }
 
     fn update_runnable(&mut self, action: ActionIdx, rsc: RscIdx) {
-        let at = &self.actions[action];
-        if at.is(ActionFlags::PSEUDO) {
+        let current = &self.actions[action];
+        if current.is(ActionFlags::PSEUDO) {
             return;
         }
-        let on_dc = at.is(ActionFlags::ON_DC);
-        let Some(node) = at.node else {
+        let on_dc = current.is(ActionFlags::ON_DC);
+        let Some(node) = current.node else {
             self.actions[action].flags.clear(ActionFlags::RUNNABLE);
             return;
         };
         let guest = self.is_guest(node);
         if !on_dc && !self[node].online && (!guest || self[node].remote_requires_reset) {
-            let stops = at.task.eq_ignore_case(&Task::Stop);
-            let text = format!("{} on {} is unrunnable (node is offline)", at.key, self[node].name);
-            self.reports.remark(UNRUNNABLE, text);
+            let stops = current.task.eq_ignore_case(&Task::Stop);
+            let text =
+                format!("{} on {} is unrunnable (node is offline)", current.key, self[node].name);
+            self.reports.remark(RUNNABLE_FUNCTION, text);
             self.actions[action].flags.clear(ActionFlags::RUNNABLE);
             if self[rsc].is(RscFlags::MANAGED) && stops && !self[node].unclean {
                 self.fence_node(node, "stop is unrunnable", false);
             }
         } else if !on_dc && self[node].pending {
-            let text =
-                format!("Action {} on {} is unrunnable (node is pending)", at.key, self[node].name);
-            self.reports.remark(UNRUNNABLE, text);
+            let text = format!(
+                "Action {} on {} is unrunnable (node is pending)",
+                current.key, self[node].name
+            );
+            self.reports.remark(RUNNABLE_FUNCTION, text);
             self.actions[action].flags.clear(ActionFlags::RUNNABLE);
-        } else if at.needs == Requires::Nothing {
+        } else if current.needs == Requires::Nothing {
             self.actions[action].reason = None;
             if guest && !self.can_fence(node) {
                 self.actions[action].flags.clear(ActionFlags::RUNNABLE);
@@ -251,7 +260,8 @@ impl Cluster {
         }
     }
 
-    /// What lack of quorum means for a resource at the moment.
+    /// The `no-quorum-policy` that currently applies to a resource. With `demote`, this also limits
+    /// the next role of a promotable instance.
     fn effective_policy(&mut self, rsc: RscIdx) -> NoQuorum {
         if self.quorate {
             return NoQuorum::Ignore;
@@ -270,9 +280,9 @@ impl Cluster {
     }
 }
 
-/// Actions of the cluster and of nodes.
+/// Cluster-wide actions and fencing.
 impl Cluster {
-    /// The action of no resource that has this key; made if there is none.
+    /// Finds or creates an action that belongs to no resource.
     pub fn cluster_action(
         &mut self,
         key: &str,
@@ -280,32 +290,33 @@ impl Cluster {
         node: Option<NodeIdx>,
         optional: bool,
     ) -> ActionIdx {
-        let known = self.actions.singleton(key).filter(|action| {
+        let existing = self.actions.singleton(key).filter(|action| {
             node.is_none() || self.actions[*action].node.is_none_or(|has| Some(has) == node)
         });
-        let action = match known {
-            Some(known) => {
-                let action = &mut self.actions[known];
+        let action = match existing {
+            Some(existing) => {
+                let action = &mut self.actions[existing];
                 action.node = action.node.or(node);
-                known
+                existing
             }
-            None => self.make_action(None, key, task, node, optional),
+            None => self.create_action(None, key, task, node, optional),
         };
         self.update_optional(action, optional);
         action
     }
 
-    /// An action of no resource that nothing is run for.
+    /// Finds or creates a pseudo-action that belongs to no resource.
     pub fn cluster_pseudo(&mut self, task: &Task) -> ActionIdx {
-        if let Some(known) = self.actions.singleton(task.as_str()) {
-            return known;
+        if let Some(existing) = self.actions.singleton(task.as_str()) {
+            return existing;
         }
         let action = self.cluster_action(task.as_str(), task.clone(), None, true);
         self.actions[action].flags.set(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
         action
     }
 
-    /// The fencing of a node; `op` is the cluster's way of fencing where none is given.
+    /// Finds or creates the fencing action for a node. `op` defaults to `stonith-action`. With
+    /// `priority_delay`, `priority-fencing-delay` applies.
     pub fn fence_op(
         &mut self,
         node: NodeIdx,
@@ -319,14 +330,14 @@ impl Cluster {
         let key = format!("stonith-{name}-{op}");
         let mut optional = optional;
         let action = match self.actions.singleton(&key) {
-            Some(known) => known,
+            Some(existing) => existing,
             None => {
                 let action = self.cluster_action(&key, Task::Stonith, Some(node), true);
                 let id = Arc::clone(&self[node].id);
-                let made = &mut self.actions[action];
-                made.set_meta("on_node", &name);
-                made.set_meta("on_node_uuid", &id);
-                made.set_meta("stonith_action", &op);
+                let created = &mut self.actions[action];
+                created.set_meta("on_node", &name);
+                created.set_meta("on_node_uuid", &id);
+                created.set_meta("stonith_action", &op);
                 if self.options.unfencing {
                     optional &= !self.add_unfencing_digests(action, node);
                 }
@@ -348,7 +359,8 @@ impl Cluster {
         action
     }
 
-    /// Notes with what a node would be unfenced; says whether that has changed.
+    /// Adds the digests of all unfencing devices to a fencing action. Returns whether any device's
+    /// parameters have changed since the node was last unfenced.
     fn add_unfencing_digests(&mut self, action: ActionIdx, node: NodeIdx) -> bool {
         let mut devices = Vec::new();
         for rsc in self.top.clone() {
@@ -362,9 +374,9 @@ impl Cluster {
             if digest.verdict == Verdict::Mismatch {
                 changed = true;
                 let name = &self[node].name;
-                let told =
+                let message =
                     format!("notice: Unfencing node {name} because the definition of {id} changed");
-                self.messages.push(told);
+                self.messages.push(message);
             }
             all.push_str(&format!("{id}:{agent}:{},", digest.all));
             secure.push_str(&format!("{id}:{agent}:{},", digest.secure.unwrap_or_default()));
@@ -388,7 +400,8 @@ impl Cluster {
         }
     }
 
-    /// By how many seconds the fencing of a node is put off since it is worth more.
+    /// The `priority-fencing-delay` for a node, in seconds. It applies to an offline cluster node
+    /// that has the highest resource priority, while this partition has no majority.
     fn priority_delay(&self, node: NodeIdx) -> i64 {
         let fenced = &self[node];
         if fenced.kind != NodeKind::Cluster || fenced.online {
@@ -404,21 +417,22 @@ impl Cluster {
         self.options.priority_fencing_delay
     }
 
-    /// Says that a node must be fenced, and sees to it where that is possible.
+    /// Marks a node as unclean and creates its fencing action. For a guest node, the container is
+    /// marked as failed instead.
     pub fn fence_node(&mut self, node: NodeIdx, reason: &str, priority_delay: bool) {
-        self.fenced_because(node, None, reason);
+        self.record_fencing_cause(node, None, reason);
         self.require_fencing(node, reason, priority_delay);
     }
 
     /// As [`Cluster::fence_node`], where the state of one resource is the reason.
     pub(crate) fn fence_node_for(&mut self, node: NodeIdx, rsc: RscIdx, reason: &str) {
-        self.fenced_because(node, Some(rsc), reason);
+        self.record_fencing_cause(node, Some(rsc), reason);
         self.require_fencing(node, reason, false);
     }
 
     fn require_fencing(&mut self, node: NodeIdx, reason: &str, priority_delay: bool) {
-        const PLACE: &str = "pe_fence_node";
-        let outlook = if self.can_fence(node) { "will be fenced" } else { "is unclean" };
+        const FUNCTION: &str = "pe_fence_node";
+        let consequence = if self.can_fence(node) { "will be fenced" } else { "is unclean" };
         if let Some(container) = self.guest_container(node) {
             let (failed, managed) =
                 (self[container].is(RscFlags::FAILED), self[container].is(RscFlags::MANAGED));
@@ -428,13 +442,13 @@ impl Cluster {
                     "Not fencing guest node {name} (otherwise would because {reason}): its guest \
                      resource {id} is unmanaged"
                 );
-                self.reports.notice(PLACE, text);
+                self.reports.notice(FUNCTION, text);
             } else if !failed {
                 let text = format!(
                     "Guest node {name} will be fenced (by recovering its guest resource {id}): \
                      {reason}"
                 );
-                self.reports.warning(PLACE, text);
+                self.reports.warning(FUNCTION, text);
             }
             let container = &mut self[container];
             if !failed && managed {
@@ -457,10 +471,10 @@ impl Cluster {
                     "Not fencing remote node {name} (otherwise would because {reason}): connection \
                      is unmanaged"
                 );
-                self.reports.notice(PLACE, text);
+                self.reports.notice(FUNCTION, text);
             } else if !self[node].remote_requires_reset {
-                let text = format!("Remote node {name} {outlook}: {reason}");
-                self.reports.warning(PLACE, text);
+                let text = format!("Remote node {name} {consequence}: {reason}");
+                self.reports.warning(FUNCTION, text);
             }
             let node_state = &mut self[node];
             if !unmanaged {
@@ -469,14 +483,15 @@ impl Cluster {
             node_state.unclean = true;
             self.fence_op(node, None, true, Some(reason), false);
         } else if !self[node].unclean {
-            let text = format!("Cluster node {} {outlook}: {reason}", self[node].name);
-            self.reports.warning(PLACE, text);
+            let text = format!("Cluster node {} {consequence}: {reason}", self[node].name);
+            self.reports.warning(FUNCTION, text);
             self[node].unclean = true;
             self.fence_op(node, None, true, Some(reason), priority_delay);
         }
     }
 
-    /// Sees to it that a node is unfenced, or all nodes that a device may run on.
+    /// Schedules the unfencing of a node, ordered before `dependency`. Without a usable node, all
+    /// allowed nodes of the fence device `rsc` are unfenced.
     pub fn trigger_unfencing(
         &mut self,
         rsc: Option<RscIdx>,
@@ -506,7 +521,7 @@ impl Cluster {
         }
     }
 
-    /// Forgets the failures of a resource on a node, and says why.
+    /// Schedules the clearing of a resource's fail count on a node, and logs the reason.
     pub fn clear_failcount(&mut self, rsc: RscIdx, node: NodeIdx, why: &str) -> ActionIdx {
         let action = self.task_action(rsc, Task::ClearFailcount, Some(node), false);
         self.actions[action].set_meta("op_no_wait", "true");
@@ -517,7 +532,7 @@ impl Cluster {
         action
     }
 
-    /// Forgets all history of a resource on a node.
+    /// Schedules the deletion of a resource's history on a node.
     pub fn clear_history(&mut self, rsc: RscIdx, node: NodeIdx) {
         self.task_action(rsc, Task::LrmDelete, Some(node), false);
     }

@@ -1,4 +1,5 @@
-//! Resources as they are configured, before there are instances of them.
+//! Resource definitions as the configuration has them. All instances of a clone share one
+//! definition.
 
 use std::sync::Arc;
 
@@ -11,97 +12,83 @@ use crate::attributes::{AttrSets, referenced};
 use crate::history::RscHistory;
 use crate::report::Reports;
 
-/// What kind of resource it is; the order is that of the reference.
+/// The kind of a resource, in the order of upstream's `pe_obj_types`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[deprecated = "later:Kind=ResourceKind"]
 pub enum Kind {
-    /// One agent.
     Primitive,
-    /// Primitives that go together.
     Group,
-    /// Instances of a primitive or a group.
     Clone,
-    /// Containers with a primitive in each.
     Bundle,
 }
 
-/// An operation as it is configured.
+/// An `op` element.
 #[derive(Debug, Clone)]
 pub struct OpConfig {
-    /// Its id.
     pub id: Option<Arc<str>>,
-    /// What is done.
     pub name: Option<Task>,
-    /// How often, in milliseconds; 0 for once.
+    /// The interval in milliseconds, or 0 if the operation does not recur.
     pub interval_ms: u32,
-    /// The role it is for.
+    /// The role to which the operation applies.
     pub role: Option<Arc<str>>,
-    /// Whether it is switched on.
     pub enabled: bool,
-    /// All attributes of the element.
+    /// All XML attributes of the element.
     pub attrs: Vec<(Arc<str>, Arc<str>)>,
-    /// Its meta-attributes.
     pub meta: AttrSets,
-    /// Its parameters.
     pub params: AttrSets,
 }
 
 impl OpConfig {
-    /// An attribute of the element.
     pub fn attr(&self, name: &str) -> Option<&str> {
         self.attrs.iter().find(|(n, _)| &**n == name).map(|(_, v)| &**v)
     }
 }
 
-/// A resource as it is configured, its template brought in.
+/// The configuration of a resource, merged with its template.
 #[derive(Debug, Clone)]
+#[deprecated = "later:Definition=ResourceDefinition"]
 pub struct Definition {
-    /// The element's name.
+    /// The XML element's name, which distinguishes the legacy `master` from `clone`.
     pub element: Arc<str>,
-    /// The kind.
     pub kind: Kind,
-    /// The id.
     pub id: Arc<str>,
-    /// Attributes of the element, the template's where there is one.
+    /// The XML attributes. With a template, all but `id` are the template's.
     pub attrs: Vec<(Arc<str>, Arc<str>)>,
-    /// Meta-attributes.
     pub meta: AttrSets,
-    /// Parameters.
+    /// The instance attributes.
     pub params: AttrSets,
-    /// Utilization.
     pub utilization: AttrSets,
-    /// Operations.
     pub ops: Vec<OpConfig>,
-    /// The template it is made from.
+    /// The ID of the template.
     pub template: Option<Arc<str>>,
-    /// Resources inside it.
+    /// The members of a group, or the one child of a clone.
     pub children: Vec<Arc<Definition>>,
-    /// A bundle's containers.
+    /// The settings of a bundle.
     pub bundle: Option<Arc<crate::bundle::Configured>>,
 }
 
 impl Definition {
-    /// An attribute of the element.
     pub fn attr(&self, name: &str) -> Option<&str> {
         self.attrs.iter().find(|(n, _)| &**n == name).map(|(_, v)| &**v)
     }
 
-    /// The agent's class.
     pub fn class(&self) -> Option<&str> {
         self.attr("class")
     }
 
-    /// Class, provider and type, where it is an agent.
+    /// The class, provider and type of a primitive's agent.
     pub fn agent(&self) -> Option<(&str, Option<&str>, &str)> {
         Some((self.class()?, self.attr("provider"), self.attr("type")?))
     }
 
-    /// Whether it is a connection to a remote node.
+    /// Whether the agent is `ocf:pacemaker:remote`.
     pub fn is_remote_connection(&self) -> bool {
-        let is = |name, word| self.attr(name).is_some_and(|v| v.eq_ignore_ascii_case(word));
+        let is = |name, expected| self.attr(name).is_some_and(|v| v.eq_ignore_ascii_case(expected));
         is("type", "remote") && is("class", "ocf") && is("provider", "pacemaker")
     }
 
-    /// The operation of this name and interval.
+    /// The operation with this name and interval. An operation named `migrate` applies to both
+    /// `migrate_to` and `migrate_from`.
     pub fn op(&self, name: &Task, interval_ms: u32, with_disabled: bool) -> Option<&OpConfig> {
         let exact = |name: &Task, interval_ms: u32| {
             self.ops.iter().find(|op| {
@@ -120,11 +107,12 @@ impl Definition {
             .ops
             .iter()
             .filter(|op| op.name == Some(Task::Monitor) && op.interval_ms != 0 && op.enabled);
-        // The first of those with the shortest.
+        // Of several with the same interval, `min_by_key` returns the first.
         monitors.min_by_key(|op| op.interval_ms)
     }
 
-    /// An orphan's definition, from what its history says of it.
+    /// The definition of an orphan, built from the attributes of its `lrm_resource` element.
+    #[deprecated = "later:of_history=from_history"]
     pub fn of_history(id: &str, history: &RscHistory) -> Self {
         let attrs = history.attrs().filter(|attr| attr.name != "id");
         let mut attrs: Vec<_> = attrs.map(|a| (a.name.into(), a.value.into())).collect();
@@ -145,8 +133,8 @@ impl Definition {
     }
 }
 
-/// Reads a resource of the configuration; nothing where it is none, or makes no sense,
-/// which is reported.
+/// Reads a resource element. An element that is invalid or is not a resource is reported, and
+/// `None` is returned.
 pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> Option<Definition> {
     let Some(id) = node.attr("id") else {
         let text = format!("Ignoring <{}> configuration without id", node.name());
@@ -205,24 +193,24 @@ fn kind_of(element: &str) -> Option<Kind> {
     }
 }
 
-/// The template that a resource is made from, where it is; nothing where it points
-/// nowhere.
+/// Resolves a resource's template. Returns `Some(None)` if it has none, and `None` if the reference
+/// is invalid.
 fn read_template<'a>(
     document: &'a Document,
     node: NodeRef<'a>,
     id: &str,
     reports: &Reports,
 ) -> Option<Option<NodeRef<'a>>> {
-    const PLACE: &str = "unpack_template";
+    const FUNCTION: &str = "unpack_template";
     let Some(name) = node.attr("template") else { return Some(None) };
     if name == id {
         let text = format!("The resource object '{id}' should not reference itself");
-        reports.config_error(PLACE, text);
+        reports.config_error(FUNCTION, text);
         return None;
     }
     let found = find_template(document, name);
     if found.is_none() {
-        reports.config_error(PLACE, format!("No template named '{name}'"));
+        reports.config_error(FUNCTION, format!("No template named '{name}'"));
     }
     found.map(Some)
 }
@@ -232,7 +220,7 @@ fn find_template<'a>(document: &'a Document, name: &str) -> Option<NodeRef<'a>> 
     resources.child_with_id("template", name)
 }
 
-/// Operations: those of the resource, then those of its template that it has not.
+/// The resource's own operations, followed by those of its template that it does not override.
 fn read_ops(
     document: &Arc<Document>,
     template: Option<NodeRef<'_>>,
@@ -244,18 +232,18 @@ fn read_ops(
         let is_op = |op: &NodeRef<'_>| op.is("op");
         Some(ops.elements().filter(is_op).map(|op| read_op(document, op)).collect())
     };
-    let theirs = template.and_then(section);
-    match (section(node), theirs) {
-        (Some(mut own), Some(theirs)) => {
-            let known: Vec<_> = own.iter().map(template_key).collect();
-            own.extend(theirs.into_iter().filter(|op| !known.contains(&template_key(op))));
+    let inherited = template.and_then(section);
+    match (section(node), inherited) {
+        (Some(mut own), Some(inherited)) => {
+            let overridden: Vec<_> = own.iter().map(template_key).collect();
+            own.extend(inherited.into_iter().filter(|op| !overridden.contains(&template_key(op))));
             own
         }
-        (own, theirs) => own.or(theirs).unwrap_or_default(),
+        (own, inherited) => own.or(inherited).unwrap_or_default(),
     }
 }
 
-/// What makes an operation override a template's: name and role.
+/// An operation overrides one of the template that has the same name and role.
 fn template_key(op: &OpConfig) -> (Option<Task>, Option<String>) {
     let role = op.role.as_deref().filter(|role| {
         !["Started", "Unpromoted", "Slave"].iter().any(|r| role.eq_ignore_ascii_case(r))
@@ -275,7 +263,7 @@ fn standard_spelling(name: Task) -> Task {
         Task::MigrateTo,
         Task::MigrateFrom,
     ];
-    STANDARD.into_iter().find(|known| known.eq_ignore_case(&name)).unwrap_or(name)
+    STANDARD.into_iter().find(|task| task.eq_ignore_case(&name)).unwrap_or(name)
 }
 
 fn read_op(document: &Arc<Document>, op: NodeRef<'_>) -> OpConfig {

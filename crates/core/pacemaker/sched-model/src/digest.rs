@@ -1,4 +1,5 @@
-//! Digests of parameters: whether what runs is what is configured.
+//! Parameter digests, which show whether a resource's configuration has changed since an operation
+//! was executed.
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
@@ -15,52 +16,54 @@ use crate::ids::{NodeIdx, RscIdx};
 use crate::role::has_fence_params;
 use crate::rules::Facts;
 
-/// How parameters compare to those of a history entry.
+/// The result of comparing the configured parameters with the digests of a history entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[deprecated = "later:Verdict=DigestComparison"]
 pub enum Verdict {
-    /// Nobody knows.
+    /// There is no recorded digest to compare with.
     Unknown,
-    /// They are the same.
     Match,
-    /// They are others.
+    /// A parameter has changed, and a reload may be enough.
     Mismatch,
-    /// One of those that need a restart is another.
+    /// A parameter has changed that requires a restart.
     Restart,
 }
 
-/// Digests of an operation's parameters.
+/// The digests of an operation's configured parameters.
 #[derive(Debug, Clone)]
+#[deprecated = "later:Digest=OpDigests"]
 pub struct Digest {
-    /// How they compare.
+    #[deprecated = "later:verdict=comparison"]
     pub verdict: Verdict,
-    /// Of all parameters.
+    /// The digest of all parameters (`op-digest`).
     pub all: Arc<str>,
-    /// Of those that are not private.
+    /// The digest without the private parameters (`op-secure-digest`).
     pub secure: Option<Arc<str>>,
-    /// Of those that need a restart.
+    /// The digest of the parameters that cannot be reloaded (`op-restart-digest`).
     pub restart: Option<Arc<str>>,
 }
 
-/// Parameters as they are digested: the first value of a name counts.
+/// The input of a digest. The first value that is added for a name wins.
 type Parameters = Attrs;
 
-/// What has been digested, by resource: on all nodes its operations have the same
-/// parameters, but where a rule says otherwise.
+/// A cache of digests by resource. Unless a rule applies, an operation has the same parameters on
+/// every node.
 #[derive(Debug, Clone, Default)]
+#[deprecated = "later:KnownDigests=DigestCache"]
 pub struct KnownDigests(BTreeMap<RscIdx, Vec<(Parameters, Arc<str>)>>);
 
 impl KnownDigests {
-    /// The most that are kept of a resource.
-    const MOST: usize = 16;
+    /// The maximum number of digests that are cached for one resource.
+    const MAX_PER_RESOURCE: usize = 16;
 
     fn digest_of(&mut self, rsc: RscIdx, parameters: &Parameters) -> Arc<str> {
-        let known = self.0.entry(rsc).or_default();
-        if let Some((_, digest)) = known.iter().find(|(known, _)| known == parameters) {
+        let cached = self.0.entry(rsc).or_default();
+        if let Some((_, digest)) = cached.iter().find(|(cached, _)| cached == parameters) {
             return Arc::clone(digest);
         }
         let digest: Arc<str> = digest_of(parameters).into();
-        if known.len() < Self::MOST {
-            known.push((parameters.clone(), Arc::clone(&digest)));
+        if cached.len() < Self::MAX_PER_RESOURCE {
+            cached.push((parameters.clone(), Arc::clone(&digest)));
         }
         digest
     }
@@ -89,20 +92,21 @@ pub fn is_parameter_name(name: &str) -> bool {
     is_ordinary || name.starts_with(|c: char| c.is_ascii_digit()) || Document::new(name).is_ok()
 }
 
-/// The name of a meta-attribute where parameters stand.
+/// The name under which a meta-attribute is passed to an agent, such as `CRM_meta_on_fail`.
 pub fn meta_name(name: &str) -> String {
     format!("CRM_meta_{}", name.replace('-', "_"))
 }
 
-/// Leaves out what says nothing about the agent's parameters.
+/// Removes what does not affect the agent: bookkeeping attributes, and all meta-attributes but the
+/// timeout of a recurring operation.
 fn filter<T: Borrow<str> + Ord>(parameters: &mut BTreeMap<T, T>) {
     let interval: Option<&str> = parameters.get("CRM_meta_interval").map(Borrow::borrow);
     let recurring = interval.is_some_and(|ms| ms != "0");
-    let about_it = ["id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid"];
+    let bookkeeping = ["id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid"];
     parameters.retain(|name, _| {
         let name: &str = (*name).borrow();
         let is_own = !name.starts_with("CRM_meta_")
-            && !about_it.contains(&name)
+            && !bookkeeping.contains(&name)
             && name != "pcmk_external_ip";
         is_own || (recurring && name == "CRM_meta_timeout")
     });
@@ -112,7 +116,8 @@ fn digest_of(parameters: &Parameters) -> String {
     v1_of_attributes("parameters", parameters.iter().map(|(name, value)| (&**name, &**value)))
 }
 
-/// The digest of parameters given by name, as the executor would have taken it.
+/// The `op-digest` of an operation with these parameters, after [`filter_parameters`].
+#[deprecated = "later:of_parameters=operation_digest"]
 pub fn of_parameters<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     let mut all = Parameters::new();
     for (name, value) in parameters {
@@ -122,7 +127,8 @@ pub fn of_parameters<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -
     digest_of(&all)
 }
 
-/// The digest of exactly these parameters, as executors' clients take those of some.
+/// The digest of exactly these parameters, for `op-restart-digest` and `op-secure-digest`.
+#[deprecated = "later:of_exactly=unfiltered_digest"]
 pub fn of_exactly<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     let mut all = Parameters::new();
     for (name, value) in parameters {
@@ -131,13 +137,14 @@ pub fn of_exactly<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> S
     digest_of(&all)
 }
 
-/// Leaves out of an operation's parameters what says nothing about the agent's.
+/// Removes the parameters that digests ignore.
+#[deprecated = "later:filtered=filter_parameters"]
 pub fn filtered(mut parameters: BTreeMap<String, String>) -> BTreeMap<String, String> {
     filter(&mut parameters);
     parameters
 }
 
-/// Whether a parameter is one of the fencer's own.
+/// Whether the fencer interprets a parameter itself, instead of passing it to the agent.
 fn is_fence_param(name: &str) -> bool {
     const OWN: [&str; 8] = [
         "pcmk_action_limit",
@@ -157,7 +164,8 @@ fn is_fence_param(name: &str) -> bool {
 }
 
 impl Cluster {
-    /// Digests of an operation's parameters on a node.
+    /// Calculates the digests of an operation's configured parameters on a node. The secure digest
+    /// is included only if `secure` is true.
     pub fn calculate_digest(
         &mut self,
         rsc: RscIdx,
@@ -167,52 +175,56 @@ impl Cluster {
         entry: Option<EntryId>,
         secure: bool,
     ) -> Digest {
-        let kin = self[rsc].kin;
-        let (verdict, all) = self.digested(rsc, (task, interval_ms), node, &[]);
+        let first_instance = self[rsc].kin;
+        let (verdict, all) = self.all_parameters(rsc, (task, interval_ms), node, &[]);
         let secure = secure.then(|| {
-            let chosen = self.not_private(rsc, node, &all, entry, &[]);
-            self.known_digests.digest_of(kin, &chosen)
+            let selected = self.secure_parameters(rsc, node, &all, entry, &[]);
+            self.known_digests.digest_of(first_instance, &selected)
         });
-        let restart = entry.and_then(|entry| self.need_restart(entry, &all));
-        let restart = restart.map(|chosen| self.known_digests.digest_of(kin, &chosen));
-        let all = self.known_digests.digest_of(kin, &all);
+        let restart = entry.and_then(|entry| self.restart_parameters(entry, &all));
+        let restart =
+            restart.map(|selected| self.known_digests.digest_of(first_instance, &selected));
+        let all = self.known_digests.digest_of(first_instance, &all);
         Digest { verdict, all, secure, restart }
     }
 
-    /// The same with the parameters themselves, some of them given (`changed`): all, those
-    /// that are not private, and those that need a restart where the entry knows them.
+    /// Returns each digest together with its parameters, after applying `overrides`. The order is:
+    /// all parameters, the non-private ones, and those that require a restart. The last needs an
+    /// entry with a restart digest.
+    #[deprecated = "later:digests_with=digests_with_overrides"]
     pub fn digests_with(
         &mut self,
         rsc: RscIdx,
         operation: (&Task, u32),
         node: NodeIdx,
         entry: Option<EntryId>,
-        changed: &[(String, String)],
+        overrides: &[(String, String)],
     ) -> [Option<(Attrs, String)>; 3] {
-        let (_, all) = self.digested(rsc, operation, node, changed);
-        let secure = self.not_private(rsc, node, &all, entry, changed);
-        let restart = entry.and_then(|entry| self.need_restart(entry, &all));
+        let (_, all) = self.all_parameters(rsc, operation, node, overrides);
+        let secure = self.secure_parameters(rsc, node, &all, entry, overrides);
+        let restart = entry.and_then(|entry| self.restart_parameters(entry, &all));
         let with_digest = |parameters: Parameters| {
             let digest = digest_of(&parameters);
             (parameters, digest)
         };
-        [Some(all), Some(secure), restart].map(|chosen| chosen.map(with_digest))
+        [Some(all), Some(secure), restart].map(|selected| selected.map(with_digest))
     }
 
-    /// The parameters that an operation's digest is taken of.
-    fn digested(
+    /// The input of an operation's `op-digest`. The comparison is preset to `Restart` if a
+    /// non-recurring operation has parameters of its own, because a reload cannot apply those.
+    fn all_parameters(
         &mut self,
         rsc: RscIdx,
         (task, interval_ms): (&Task, u32),
         node: NodeIdx,
-        changed: &[(String, String)],
+        overrides: &[(String, String)],
     ) -> (Verdict, Parameters) {
         let params = self.params(rsc, Some(node));
         let mut all = Parameters::new();
         if let Some(name) = self.replica_address(rsc) {
             add(&mut all, "addr", &name);
         }
-        changed.iter().for_each(|(name, value)| add(&mut all, name, value));
+        overrides.iter().for_each(|(name, value)| add(&mut all, name, value));
         add_all(&mut all, &params);
         let def = Arc::clone(&self[rsc].def);
         let config = def.op(task, interval_ms, true);
@@ -225,7 +237,7 @@ impl Cluster {
             if interval_ms == 0 && !own.is_empty() { Verdict::Restart } else { Verdict::Match };
         add_all(&mut all, &own);
         let meta = self.op_meta(rsc, Some(node), task, interval_ms, config);
-        // Others would be left out again.
+        // `filter` would remove all other meta-attributes.
         for name in ["interval", "timeout"] {
             if let Some(value) = value(&meta, name) {
                 add(&mut all, &meta_name(name), value);
@@ -235,55 +247,56 @@ impl Cluster {
         (verdict, all)
     }
 
-    /// The parameters that are not private.
-    fn not_private(
+    /// The input of the secure digest. Older feature sets calculated it from the resource's
+    /// parameters only, without the fencer's own and without the timeout.
+    fn secure_parameters(
         &mut self,
         rsc: RscIdx,
         node: NodeIdx,
         all: &Parameters,
         entry: Option<EntryId>,
-        changed: &[(String, String)],
+        overrides: &[(String, String)],
     ) -> Parameters {
         let version = entry.and_then(|entry| self.histories[entry].feature_set());
         let version = version.or_else(|| self.document.root().attr("crm_feature_set"));
-        let old = !FeatureSet::parse_or_zero(version).has_full_secure_digest();
+        let is_legacy = !FeatureSet::parse_or_zero(version).has_full_secure_digest();
         let private = match entry {
             None => Some(" passwd password user ".to_owned()),
             Some(entry) => self.histories[entry].secure_params().map(str::to_owned),
         };
-        let mut chosen = Parameters::new();
-        if old {
-            changed.iter().for_each(|(name, value)| add(&mut chosen, name, value));
-            add_all(&mut chosen, &self.params(rsc, Some(node)));
+        let mut selected = Parameters::new();
+        if is_legacy {
+            overrides.iter().for_each(|(name, value)| add(&mut selected, name, value));
+            add_all(&mut selected, &self.params(rsc, Some(node)));
         } else {
-            chosen = all.clone();
+            selected = all.clone();
         }
         if let Some(private) = private {
-            chosen.retain(|name, _| !private.contains(&format!(" {name} ")));
+            selected.retain(|name, _| !private.contains(&format!(" {name} ")));
         }
-        if old && self[rsc].def.class().is_some_and(has_fence_params) {
-            chosen.retain(|name, _| !is_fence_param(name));
+        if is_legacy && self[rsc].def.class().is_some_and(has_fence_params) {
+            selected.retain(|name, _| !is_fence_param(name));
         }
-        filter(&mut chosen);
-        if old {
-            chosen.remove("CRM_meta_timeout");
+        filter(&mut selected);
+        if is_legacy {
+            selected.remove("CRM_meta_timeout");
         }
-        chosen
+        selected
     }
 
-    /// The parameters that need a restart, where the entry has a digest of them.
-    fn need_restart(&self, entry: EntryId, all: &Parameters) -> Option<Parameters> {
+    /// The input of the restart digest, or `None` if the entry has no such digest.
+    fn restart_parameters(&self, entry: EntryId, all: &Parameters) -> Option<Parameters> {
         let entry = &self.histories[entry];
         entry.restart_digest()?;
-        let mut chosen = all.clone();
+        let mut selected = all.clone();
         if let Some(names) = entry.force_restart() {
-            chosen.retain(|name, _| names.contains(&format!(" {name} ")));
+            selected.retain(|name, _| names.contains(&format!(" {name} ")));
         }
-        Some(chosen)
+        Some(selected)
     }
 
-    /// Compares the parameters of a history entry with those that are configured. What is
-    /// found out is kept for the next who asks about the operation on that node.
+    /// Compares a history entry's digests with the configured parameters. The calculated digests
+    /// are cached for that operation on that node.
     pub fn compare_digest(&mut self, rsc: RscIdx, entry: EntryId, node: NodeIdx) -> Digest {
         let (task, interval_ms) = {
             let entry = &self.histories[entry];
@@ -291,7 +304,7 @@ impl Cluster {
         };
         let operation = (rsc, task.clone(), interval_ms);
         let mut digest = match self[node].digests.get(&operation) {
-            Some(kept) => kept.clone(),
+            Some(cached) => cached.clone(),
             None => {
                 let secure = self.sanitized;
                 self.calculate_digest(rsc, &task, interval_ms, node, Some(entry), secure)
@@ -299,7 +312,7 @@ impl Cluster {
         };
         let entry = &self.histories[entry];
         let restart_differs = match (entry.restart_digest(), &digest.restart) {
-            (Some(was), Some(is)) => *was != **is,
+            (Some(recorded), Some(current)) => *recorded != **current,
             _ => entry.repeats_after_expiry(),
         };
         digest.verdict = if restart_differs {
@@ -307,7 +320,7 @@ impl Cluster {
         } else {
             match entry.digest() {
                 None => Verdict::Unknown,
-                Some(was) if *was == *digest.all => Verdict::Match,
+                Some(recorded) if *recorded == *digest.all => Verdict::Match,
                 Some(_) if interval_ms == 0 && digest.verdict == Verdict::Restart => {
                     Verdict::Restart
                 }
@@ -318,11 +331,11 @@ impl Cluster {
         digest
     }
 
-    /// Compares the parameters of a fence device with those a node was unfenced with.
+    /// Compares a fence device's parameters with those that were used to unfence a node.
     pub fn compare_fencing_digest(&mut self, rsc: RscIdx, agent: &str, node: NodeIdx) -> Digest {
         let operation = (rsc, Task::StonithOn, 0);
         let mut digest = match self[node].digests.get(&operation) {
-            Some(kept) => kept.clone(),
+            Some(cached) => cached.clone(),
             None => {
                 let digest = self.calculate_digest(rsc, &Task::StonithOn, 0, node, None, true);
                 self[node].digests.insert(operation, digest.clone());

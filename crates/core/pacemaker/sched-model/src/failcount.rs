@@ -1,4 +1,5 @@
-//! How often a resource failed on a node, and how node health is summed.
+//! Fail counts and node health, which are both read from node attributes, and the counts of
+//! resource instances.
 
 use std::ops::Bound;
 
@@ -16,26 +17,28 @@ use crate::ids::{NodeIdx, RscIdx};
 use crate::options::Health;
 use crate::role::Role;
 
-/// Which failures count.
+/// Selects the failures that [`Cluster::fail_count`] includes.
 #[derive(Debug, Clone, Copy, Default)]
+#[deprecated = "later:Counting=FailCountOptions"]
 pub struct Counting {
-    /// Only those that have not expired.
+    /// Ignore failures whose `failure-timeout` has expired.
     pub effective: bool,
-    /// Also those of what is in the container.
+    /// Include the failures of the resources that run inside a container.
     pub fillers: bool,
 }
 
-/// Failures of a resource on a node.
+/// The fail count of a resource on a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[deprecated = "later:Failures=FailCount"]
 pub struct Failures {
-    /// How many.
     pub count: i32,
-    /// When the last was, in seconds since the epoch; 0 for never.
+    /// The time of the last failure in seconds since the epoch, or 0 if there is none.
     pub last: i64,
 }
 
-/// The attributes of a node that count failures of a resource, with this prefix.
-fn counted<'a>(
+/// The values of a resource's attributes `PREFIX-NAME#TASK_INTERVAL`, or of `PREFIX-NAME` if
+/// `legacy` is true. For an anonymous clone, the name may have any instance number.
+fn failure_attrs<'a>(
     attrs: &'a Attrs,
     prefix: &'a str,
     name: &'a str,
@@ -53,20 +56,24 @@ fn counted<'a>(
             }
             rest = &after[end..];
         }
-        let fits = if legacy { rest.is_empty() } else { names_operation(rest) };
-        fits.then_some(&**value)
+        let is_match = if legacy { rest.is_empty() } else { is_operation_suffix(rest) };
+        is_match.then_some(&**value)
     })
 }
 
-/// Whether it is `#TASK_INTERVAL`.
-fn names_operation(rest: &str) -> bool {
+/// Whether `rest` has the form `#TASK_INTERVAL`.
+fn is_operation_suffix(rest: &str) -> bool {
     let Some(operation) = rest.strip_prefix('#') else { return false };
     let Some((task, interval)) = operation.rsplit_once('_') else { return false };
     !task.is_empty() && !interval.is_empty() && interval.bytes().all(|c| c.is_ascii_digit())
 }
 
 impl Cluster {
-    /// How often a resource failed on a node, as far as it counts.
+    /// The fail count of a resource on a node.
+    ///
+    /// If the failed operation has `on-fail=block`, this also disables the resource's
+    /// `failure-timeout`. `entry` limits that check to one history entry.
+    #[deprecated = "later:failures=fail_count"]
     pub fn failures(
         &mut self,
         node: NodeIdx,
@@ -95,9 +102,9 @@ impl Cluster {
         }
         if counting.fillers && !self.is_bundled(rsc) {
             for filler in self[rsc].fillers.clone() {
-                let theirs = self.failures(node, filler, counting, entry);
-                found.count = found.count.saturating_add(theirs.count);
-                found.last = found.last.max(theirs.last);
+                let of_filler = self.failures(node, filler, counting, entry);
+                found.count = found.count.saturating_add(of_filler.count);
+                found.last = found.last.max(of_filler.last);
             }
         }
         if found.count <= 0 {
@@ -106,7 +113,7 @@ impl Cluster {
         found
     }
 
-    /// Whether anything has failed on a node, as far as that is counted.
+    /// Whether a node has any `fail-count-` attribute.
     pub fn has_failures(&self, node: NodeIdx) -> bool {
         let from = (Bound::Included("fail-count-"), Bound::Unbounded);
         let next = self[node].attrs.range::<str, _>(from).next();
@@ -123,18 +130,18 @@ impl Cluster {
         let name = resource.history_name.as_deref().unwrap_or(&resource.id);
         let name = if unique { name } else { clone_strip(name) };
         let feature_set = self.document.root().attr("crm_feature_set");
-        // Pacemaker 3 no longer knows the older form.
+        // Pacemaker 3 does not support fail counts without an operation.
         let legacy = !FeatureSet::parse_or_zero(feature_set).has_operation_fail_counts()
             && !self.feature_set.has_schema_4_0();
         let colours = &self.options.colours;
-        let counts = counted(attrs, "fail-count", name, unique, legacy);
+        let counts = failure_attrs(attrs, "fail-count", name, unique, legacy);
         let count = counts.filter_map(|value| parse_score_with(value, colours)).fold(0, add_scores);
-        let times = counted(attrs, "last-failure", name, unique, legacy);
+        let times = failure_attrs(attrs, "last-failure", name, unique, legacy);
         let last = times.filter_map(integer).max().unwrap_or(0).max(0);
         Failures { count, last }
     }
 
-    /// Whether a failure is of an operation that blocks the resource, and so never expires.
+    /// Whether the failed operation has `on-fail=block`, so that its failure must not expire.
     fn failure_blocks(&self, node: NodeIdx, rsc: RscIdx, entry: Option<EntryId>) -> bool {
         let resource = &self[rsc];
         if resource.kind() != Kind::Primitive {
@@ -163,7 +170,7 @@ impl Cluster {
         false
     }
 
-    /// How many instances there are: disabled, blocked, and all.
+    /// The numbers of resource instances: disabled, blocked, and in total.
     pub fn count_instances(&self) -> (usize, usize, usize) {
         let mut counts = (0, 0, 0);
         for rsc in &self.top {
@@ -198,7 +205,8 @@ impl Cluster {
         attrs.take_while(|(name, _)| name.starts_with("#health")).map(|(_, value)| &**value)
     }
 
-    /// The health of a node, as the sum of its attributes.
+    /// The sum of a node's `#health` attributes, plus `node-health-base` if the strategy is
+    /// `progressive`.
     pub fn health_sum(&self, node: NodeIdx) -> i32 {
         let base =
             if self.options.health == Health::Progressive { self.options.health_base } else { 0 };
@@ -208,7 +216,7 @@ impl Cluster {
             .fold(base, |sum, score| add_scores(score, sum))
     }
 
-    /// The health of a node as it is shown: below 0 for red, 0 for yellow.
+    /// A node's health for status output: negative for red, 0 for yellow, and positive for green.
     pub fn health(&self, node: NodeIdx) -> i32 {
         if self.options.health == Health::None {
             return 1;
@@ -234,7 +242,7 @@ impl Cluster {
     }
 }
 
-/// Whether a history entry is a failure of an operation.
+/// Whether a history entry records a failure of this configured operation.
 fn is_failure_of(rsc: &str, op: &OpConfig, entry: &Entry) -> bool {
     let Some(name) = op.name.as_ref() else { return false };
     let task = entry.task.clone().unwrap_or_default();

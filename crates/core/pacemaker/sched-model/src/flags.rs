@@ -1,6 +1,6 @@
-//! Sets of flags in one word.
+//! The flags of resources, actions and orderings.
 
-/// Declares a set of flags.
+/// Declares a set of flags, whose methods are named as those of the `bitflags` crate.
 macro_rules! flag_set {
     ($(#[$about:meta])* $name:ident: $word:ty { $($(#[$doc:meta])* $flag:ident = $bit:expr,)* }) => {
         $(#[$about])*
@@ -8,57 +8,58 @@ macro_rules! flag_set {
         pub struct $name($word);
 
         impl $name {
-            /// No flag.
             pub const NONE: Self = Self(0);
             $($(#[$doc])* pub const $flag: Self = Self(1 << $bit);)*
 
-            /// Whether all of these are set.
+            /// Whether all flags in `other` are set.
             #[inline]
+            #[deprecated = "later:has=contains"]
             pub const fn has(self, other: Self) -> bool {
                 self.0 & other.0 == other.0
             }
 
-            /// Whether one of these is set.
+            /// Whether any flag in `other` is set.
             #[inline]
+            #[deprecated = "later:any=intersects"]
             pub const fn any(self, other: Self) -> bool {
                 self.0 & other.0 != 0
             }
 
-            /// Both together.
             #[inline]
             #[must_use]
+            #[deprecated = "later:with=union"]
             pub const fn with(self, other: Self) -> Self {
                 Self(self.0 | other.0)
             }
 
-            /// This without those.
             #[inline]
             #[must_use]
+            #[deprecated = "later:without=difference"]
             pub const fn without(self, other: Self) -> Self {
                 Self(self.0 & !other.0)
             }
 
-            /// What both have.
             #[inline]
             #[must_use]
+            #[deprecated = "later:masked=intersection"]
             pub const fn masked(self, other: Self) -> Self {
                 Self(self.0 & other.0)
             }
 
-            /// Sets these.
             #[inline]
+            #[deprecated = "later:set=insert"]
             pub fn set(&mut self, other: Self) {
                 self.0 |= other.0;
             }
 
-            /// Clears these.
             #[inline]
+            #[deprecated = "later:clear=remove"]
             pub fn clear(&mut self, other: Self) {
                 self.0 &= !other.0;
             }
 
-            /// Whether none is set.
             #[inline]
+            #[deprecated = "later:is_none=is_empty"]
             pub const fn is_none(self) -> bool {
                 self.0 == 0
             }
@@ -74,31 +75,31 @@ macro_rules! flag_set {
 }
 
 flag_set! {
-    /// What is known and decided about a resource.
+    /// The properties and scheduling state of a resource.
     RscFlags: u32 {
-        /// It left the configuration.
+        /// An orphan: the resource has history but is not configured, or is beyond `clone-max`.
         REMOVED = 0,
-        /// The cluster may act on it.
+        /// The cluster may start and stop the resource.
         MANAGED = 1,
-        /// Nothing can be done about it any more.
+        /// No action may be scheduled, for example after a failure with `on-fail=block`.
         BLOCKED = 2,
-        /// It is, or is in, a container's host: fillers depend on it.
+        /// The resource is a container in which other resources run.
         HAS_FILLER = 3,
-        /// A removed resource that was inside a container.
+        /// An orphan that ran inside a container.
         REMOVED_FILLER = 4,
-        /// Its clone's instances may be promoted.
+        /// The resource is a promotable clone or part of one.
         PROMOTABLE = 5,
-        /// Its instances are told apart.
+        /// The resource is not part of an anonymous clone.
         UNIQUE = 6,
-        /// It is a fence device.
+        /// The agent's class is `stonith`.
         FENCE_DEVICE = 7,
-        /// Clone actions are notified.
+        /// The clone has `notify=true`.
         NOTIFY = 8,
-        /// It is not placed yet.
+        /// The resource has not been assigned to a node yet.
         UNASSIGNED = 9,
-        /// It is being placed.
+        /// The assignment is in progress. This detects colocation loops.
         ASSIGNING = 10,
-        /// Its node scores are being added up.
+        /// Colocation scores are being added to the node scores. This detects loops.
         UPDATING_NODES = 11,
         /// A restart is being scheduled.
         RESTARTING = 12,
@@ -106,113 +107,116 @@ flag_set! {
         STOPPING = 13,
         /// A start is scheduled.
         STARTING = 14,
-        /// Its last operation failed.
+        /// The resource has failed and has not been recovered.
         FAILED = 15,
-        /// It may be migrated live.
+        /// The resource may be migrated live.
         MIGRATABLE = 16,
-        /// Its failures do not count.
+        /// A failure was ignored because of `on-fail`.
         IGNORE_FAILURE = 17,
-        /// It is the container of a bundle's replica.
+        /// The resource is the container of a bundle's replica.
         REPLICA_CONTAINER = 18,
-        /// Resource or cluster are in maintenance.
+        /// The resource, its node or the cluster is in maintenance mode.
         MAINTENANCE = 19,
-        /// Starting it waits for quorum.
+        /// `requires=quorum`.
         NEEDS_QUORUM = 20,
-        /// Starting it waits for fencing.
+        /// `requires=fencing` or `requires=unfencing`.
         NEEDS_FENCING = 21,
-        /// Starting it waits for unfencing.
+        /// `requires=unfencing`.
         NEEDS_UNFENCING = 22,
-        /// It is to be stopped since it failed.
+        /// Recovery from the failure requires a stop.
         STOP_IF_FAILED = 23,
-        /// A start is under way.
+        /// The history has a pending start.
         START_PENDING = 24,
         /// A reload is scheduled.
         RELOAD = 25,
-        /// A connection that may run on a remote node.
+        /// The resource is a remote connection that may itself run on a remote node.
         REMOTE_NESTING_ALLOWED = 26,
-        /// Its failures move what it is colocated with.
+        /// `critical=true`: the default `influence` of colocations in which it is the dependent.
         CRITICAL = 27,
-        /// Active where it is not expected; only that is stopped.
+        /// With `multiple-active=stop_unexpected`, only the unexpected instances are stopped.
         STOP_UNEXPECTED = 28,
     }
 }
 
 flag_set! {
-    /// What is decided about an action.
+    /// The properties and scheduling state of an action.
     ActionFlags: u32 {
-        /// Nothing is run for it.
+        /// The action exists only for ordering, and no node executes it.
         PSEUDO = 0,
-        /// It can be run.
+        /// Nothing prevents the action from being executed.
         RUNNABLE = 1,
-        /// It need not be run.
+        /// The action is not required, so it is not executed.
         OPTIONAL = 2,
-        /// It stands in the graph whether it is needed or not.
+        /// The action is added to the graph even if it is optional.
         ALWAYS_IN_GRAPH = 3,
-        /// Its own parameters are known.
+        /// The operation's instance attributes have been evaluated.
         ATTRS_EVALUATED = 4,
-        /// It can be replaced by a migration.
+        /// The action can be part of a live migration.
         MIGRATABLE = 5,
-        /// It stands in the graph.
+        /// The action has been added to the graph.
         ADDED_TO_GRAPH = 6,
-        /// It ends a migration that was left dangling.
+        /// The action is the stop that cleans up a dangling migration.
         MIGRATION_ABORT = 7,
-        /// So many of its inputs are needed.
+        /// The action is runnable once `required_runnable_before` of its inputs are.
         MIN_RUNNABLE = 8,
-        /// A recurring action that is to be set up anew.
+        /// A recurring action that must be restarted although it is active.
         RESCHEDULE = 9,
-        /// A walk is passing through it.
+        /// The search for ordering loops is visiting the action.
         DETECT_LOOP = 10,
-        /// Its inputs have been brought together.
+        /// Duplicate inputs have been merged.
         INPUTS_DEDUPLICATED = 11,
-        /// The DC runs it itself.
+        /// The DC executes the action, so its node need not be online.
         ON_DC = 12,
     }
 }
 
 flag_set! {
-    /// How two actions are related.
+    /// The flags of an ordering between two actions, "first" and "then".
+    #[deprecated = "later:Relation=OrderingFlags"]
     Relation: u32 {
-        /// In this order if both happen.
+        /// If both actions are executed, "first" completes before "then" starts.
         ORDERED = 0,
-        /// Holds only where the first cannot be migrated.
+        /// The ordering applies only if "first" is not part of a migration.
         IF_FIRST_UNMIGRATABLE = 1,
-        /// The second being needed makes the first needed.
+        /// If "then" is required, so is "first".
         THEN_IMPLIES_FIRST = 4,
-        /// The first being needed makes the second needed.
+        /// If "first" is required, so is "then".
         FIRST_IMPLIES_THEN = 5,
-        /// As the former, of a promoted instance.
+        /// As `THEN_IMPLIES_FIRST`, but only if the resource of "then" is promoted.
         PROMOTED_THEN_IMPLIES_FIRST = 6,
-        /// The first is blocked where the second cannot be migrated.
+        /// If "then" cannot be part of a migration, "first" is unrunnable.
         UNMIGRATABLE_THEN_BLOCKS = 7,
-        /// The second is blocked where the first cannot run.
+        /// If "first" is unrunnable, so is "then".
         UNRUNNABLE_FIRST_BLOCKS = 8,
-        /// The second is real where the first cannot run.
+        /// If "first" is unrunnable, "then" is a real action instead of a pseudo-action.
         FIRST_ELSE_THEN = 9,
-        /// The first being needed makes the second needed on its node.
+        /// If "first" is required, so is the "then" of the instance on the same node.
         FIRST_IMPLIES_SAME_NODE_THEN = 10,
-        /// A probe of a connection inside a container.
+        /// Orders the probe of a resource in a container. It acts as `UNRUNNABLE_FIRST_BLOCKS`, but
+        /// is disabled if "first" is unrunnable while its resource is still active.
         NESTED_REMOTE_PROBE = 11,
-        /// A restart of the first stops the second in between.
+        /// "First" is the stop of a restart. It becomes required if "then" is required, or if
+        /// "then" is an unrunnable action of the same managed resource.
         INTERMEDIATE_STOP = 12,
-        /// Not at the same time.
+        /// The actions must not run at the same time, but neither requires the other.
         SERIALIZE = 14,
-        /// On the same node only.
+        /// The ordering applies only if both actions are on the same node.
         IF_ON_SAME_NODE = 15,
-        /// The first is shown if the second is needed.
+        /// If "then" is required, "first" is added to the graph.
         THEN_IMPLIES_FIRST_GRAPHED = 16,
-        /// The second is shown if the first is needed.
+        /// If "first" is required, "then" is added to the graph.
         FIRST_IMPLIES_THEN_GRAPHED = 17,
-        /// Mandatory in one direction.
+        /// The ordering comes from a constraint with `symmetrical=false`.
         ASYMMETRIC = 20,
-        /// On the same node, or its migration's target.
+        /// The ordering applies only on the same node, or on the target of a migration.
         IF_ON_SAME_NODE_OR_TARGET = 21,
-        /// One of those of which so many are needed.
+        /// "First" is one of several actions of which a minimum number must be runnable.
         MIN_RUNNABLE = 22,
-        /// On the same node, if the first is needed.
+        /// The ordering applies only if "first" is required and on the same node as "then".
         IF_REQUIRED_ON_SAME_NODE = 23,
-        /// Allowed though the node is the resource's guest.
+        /// The ordering applies even if "first" runs on a guest node in the resource of "then".
         GUEST_ALLOWED = 24,
-        /// The second being needed cancels the first.
+        /// If "then" is required, "first" becomes optional.
         THEN_CANCELS_FIRST = 25,
     }
 }

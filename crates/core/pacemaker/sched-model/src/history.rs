@@ -1,4 +1,4 @@
-//! What has been done on the nodes, as the status section tells it.
+//! The node states and resource histories of the CIB's status section.
 
 mod read;
 
@@ -20,38 +20,38 @@ pub use read::read;
 
 /// The attributes that name a resource's agent.
 const AGENT_ATTRS: [&str; 3] = ["type", "class", "provider"];
-type Agent = Arc<[Option<Box<str>>; AGENT_ATTRS.len()]>;
+type AgentAttrs = Arc<[Option<Box<str>>; AGENT_ATTRS.len()]>;
 
-/// An entry's place in the history.
+/// The index of a [`HistoryEntry`] in [`Histories`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EntryId(u32);
 
-/// One operation and how it ended. Texts stay where they stand in the document: of most
-/// entries hardly one is looked at.
+/// An `lrm_rsc_op` element: one operation and its result.
+///
+/// String attributes are read from the document on demand, because few are ever needed.
 #[derive(Debug, Clone)]
+#[deprecated = "later:Entry=HistoryEntry"]
 pub struct Entry {
     element: Element,
-    /// What was done.
     pub task: Option<Task>,
-    /// Its interval in milliseconds.
     pub interval_ms: u32,
-    /// Its number on the node, -1 for none.
+    /// The executor's call ID, or -1 if the operation is pending or has none.
     pub call_id: i32,
-    /// How its execution ended.
+    /// The execution status (`op-status`).
     pub status: Option<ExecStatus>,
-    /// The exit status.
+    /// The agent's exit status (`rc-code`).
     pub rc: Option<i32>,
-    /// When the result changed last, in seconds since the epoch.
+    /// When the result last changed, in seconds since the epoch.
     pub last_change: Option<i64>,
-    /// The digest of parameters that need a restart is another from now on, so that the
-    /// operation is set up anew.
+    /// Whether [`HistoryEntry::restart_digest`] returns a value that never matches, so that the
+    /// operation is rescheduled after its failure has expired.
     pub is_outdated: bool,
     pub(crate) has_id: bool,
     pub(crate) is_last_failure: bool,
     target_rc: i32,
 }
 
-macro_rules! texts {
+macro_rules! string_attrs {
     ($($(#[$doc:meta])* $name:ident: $attr:literal),+ $(,)?) => {
         impl Entry {
             $($(#[$doc])* pub fn $name(&self) -> Option<&str> { self.element.get().attr($attr) })+
@@ -59,56 +59,55 @@ macro_rules! texts {
     };
 }
 
-texts! {
-    /// Id of the entry.
+string_attrs! {
     id: "id",
-    /// Its number as written.
+    /// The call ID as written, for output.
     call_id_text: "call-id",
-    /// The key of the operation.
+    /// The operation key, such as `web_monitor_10000`.
     key: "operation_key",
-    /// The key of the transition.
+    /// Identifies the transition and the action that requested the operation.
     transition_key: "transition-key",
-    /// Status, exit status and key of the transition.
+    /// The execution status, the exit status and the transition key in one string.
     magic: "transition-magic",
-    /// Why it failed.
+    /// The agent's explanation of a failure.
     exit_reason: "exit-reason",
-    /// The node it says it was on.
+    /// The node that executed the operation. Old versions did not record it.
     on_node: "on_node",
-    /// From where a migration went.
     migrate_source: "migrate_source",
-    /// To where a migration went.
     migrate_target: "migrate_target",
-    /// The feature set of who wrote it.
+    /// The feature set of the controller that recorded the entry.
     feature_set: "crm_feature_set",
-    /// Digest of all parameters.
+    /// The digest of all parameters.
     digest: "op-digest",
-    /// Digest of the parameters that are not private.
+    /// The digest without the private parameters.
     secure_digest: "op-secure-digest",
-    /// The names of the parameters that need a restart.
+    /// The names of the parameters that cannot be reloaded, each enclosed in spaces.
     force_restart: "op-force-restart",
-    /// The names of the private parameters.
+    /// The names of the private parameters, each enclosed in spaces.
     secure_params: "op-secure-params",
 }
 
 impl Entry {
-    /// The key of the operation, or the id where it has none.
+    /// The operation key, or the entry's ID if it has none.
     pub fn history_key(&self) -> Option<&str> {
         self.key().or_else(|| self.id())
     }
 
-    /// The claim that this entry stands for. Only a probe that expects an active resource can.
+    /// The claim that this entry represents. Only a pending probe that expects an active resource
+    /// can be one.
     pub fn claim(&self) -> Option<ClaimEntry> {
         let is_candidate = self.call_id == -1 && self.target_rc != ocf::NOT_RUNNING;
         is_candidate.then(|| cib_status::Entry(self.element.get()).claim())?
     }
 
-    /// The time to show for this entry. The planner may have advanced [`Entry::last_change`].
+    /// The time to show for this entry. The planner may have advanced
+    /// [`HistoryEntry::last_change`].
     pub fn recorded_change(&self) -> Option<i64> {
         let recorded = self.element.get().attr(cib_status::RECORDED_TIME);
         recorded.and_then(|time| time.parse().ok()).or(self.last_change)
     }
 
-    /// Digest of the parameters that need a restart.
+    /// The digest of the parameters that cannot be reloaded.
     pub fn restart_digest(&self) -> Option<&str> {
         if self.is_outdated {
             return Some("calculated-failure-timeout");
@@ -128,7 +127,7 @@ impl Entry {
     /// other action has followed.
     pub(crate) fn is_still_failing(&self) -> bool {
         let failure = cib_status::Entry(self.element.get());
-        let ends_it = |other: cib_status::Entry<'_>| {
+        let supersedes = |other: cib_status::Entry<'_>| {
             if other.is_recurring() {
                 other.key() == failure.key() && other.changed_s() > failure.changed_s()
             } else {
@@ -136,35 +135,34 @@ impl Entry {
             }
         };
         let history = failure.0.parent().filter(|_| self.is_last_failure && self.interval_ms > 0);
-        history.is_some_and(|history| !cib_status::History(history).entries().any(ends_it))
+        history.is_some_and(|history| !cib_status::History(history).entries().any(supersedes))
     }
 
-    /// Whether it looked for the resource once.
     pub fn is_probe(&self) -> bool {
         self.task == Some(Task::Monitor) && self.interval_ms == 0
     }
 
-    /// Whether it is a probe whose failure means no more than that nothing runs there.
+    /// Whether this is a probe whose failure is treated as "not running", because the agent is not
+    /// installed or rejects the parameters.
     pub fn is_masked_probe(&self) -> bool {
         self.is_probe()
             && (matches!(self.rc, Some(ocf::NOT_INSTALLED | ocf::INVALID_PARAM))
                 || self.status == Some(ExecStatus::NotInstalled))
     }
 
-    /// The exit status that was expected, -1 where nobody said.
+    /// The expected exit status, or -1 if the entry has no valid transition key.
     pub fn target_rc(&self) -> i32 {
         self.target_rc
     }
 }
 
-/// The history of a resource on a node.
+/// An `lrm_resource` element: the history of one resource on one node.
 #[derive(Debug, Clone)]
 pub struct RscHistory {
-    /// The name of the resource.
     pub id: Option<Arc<str>>,
-    agent: Agent,
+    agent: AgentAttrs,
     element: Element,
-    /// Its entries, which lie side by side.
+    /// The indices of the entries, which are contiguous in [`Histories`].
     entries: Range<u32>,
     pub(crate) owes_notifications: bool,
 }
@@ -175,12 +173,10 @@ impl RscHistory {
         AGENT_ATTRS.into_iter().zip(self.agent.iter().map(Option::as_deref))
     }
 
-    /// An attribute of the element.
     pub fn attr(&self, name: &str) -> Option<&str> {
         self.element.get().attr(name)
     }
 
-    /// The attributes of the element.
     pub fn attrs(&self) -> impl Iterator<Item = ha_xml::Attr<'_>> {
         self.element.get().attrs()
     }
@@ -190,57 +186,48 @@ impl RscHistory {
         cib_status::History(self.element.get()).owed_notifications()
     }
 
-    /// Its entries.
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = EntryId> + ExactSizeIterator + use<> {
         self.entries.clone().map(EntryId)
     }
 }
 
-/// The state of a node.
+/// A `node_state` element.
 #[derive(Debug, Clone)]
 pub struct NodeState {
-    /// The node's id.
     pub id: Option<Arc<str>>,
-    /// The node's name.
     pub name: Option<Arc<str>>,
-    /// Attributes of the element.
+    /// All XML attributes, such as `in_ccm`, `crmd` and `join`.
     pub attrs: Vec<(Arc<str>, Arc<str>)>,
-    /// Transient attributes.
+    /// The transient node attributes.
     pub transient: AttrSets,
-    /// Transient capacities.
+    /// The transient utilization attributes.
     pub utilization: AttrSets,
-    /// The history of its resources.
     pub resources: Vec<RscHistory>,
 }
 
 impl NodeState {
-    /// An attribute of the element.
     pub fn attr(&self, name: &str) -> Option<&str> {
         self.attrs.iter().find(|(n, _)| &**n == name).map(|(_, v)| &**v)
     }
 }
 
-/// An operation that failed, to be told of.
+/// A failed operation, as status output lists it.
 #[derive(Debug, Clone)]
 pub struct FailedOp {
-    /// As it is in the history.
     pub entry: Entry,
-    /// The node.
     pub node: Arc<str>,
-    /// The resource.
     pub rsc: Arc<str>,
 }
 
-/// Histories by name of the node and of the resource: state and place in it.
+/// Maps a node name and a resource ID to indices into `states` and into that state's `resources`.
 type ByName = BTreeMap<(Arc<str>, Arc<str>), Vec<(usize, usize)>>;
 
-/// The whole history.
+/// The parsed status section.
 #[derive(Debug, Clone, Default)]
 pub struct Histories {
     entries: Vec<Entry>,
-    /// The nodes' states.
     pub states: Vec<NodeState>,
-    /// Made for the first who asks: most clusters have no migration to look into.
+    /// Built on first use, because most clusters have no migration that needs it.
     by_name: OnceCell<ByName>,
     feature_set: FeatureSet,
 }
@@ -259,35 +246,41 @@ impl std::ops::IndexMut<EntryId> for Histories {
 }
 
 impl Histories {
-    /// The history of a resource on a node, by their names.
+    /// The histories of a resource on a node, by their names. A valid CIB has at most one.
+    #[deprecated = "later:of=for_resource"]
     pub fn of(&self, node: &str, rsc: &str) -> impl Iterator<Item = &RscHistory> {
         let key = (Arc::from(node), Arc::from(rsc));
-        let by_name = self.by_name.get_or_init(|| self.named());
-        let places = by_name.get(&key).map_or(&[][..], |places| &places[..]);
-        places.iter().map(|(state, at)| &self.states[*state].resources[*at])
+        let by_name = self.by_name.get_or_init(|| self.build_index());
+        let positions = by_name.get(&key).map_or(&[][..], |positions| &positions[..]);
+        positions.iter().map(|(state, at)| &self.states[*state].resources[*at])
     }
 
-    fn named(&self) -> ByName {
+    fn build_index(&self) -> ByName {
         let mut by_name = ByName::new();
         for (at, state) in self.states.iter().enumerate() {
-            for (place, rsc) in state.resources.iter().enumerate() {
+            for (position, rsc) in state.resources.iter().enumerate() {
                 if let (Some(node), Some(rsc)) = (&state.name, &rsc.id) {
                     let key = (Arc::clone(node), Arc::clone(rsc));
-                    by_name.entry(key).or_default().push((at, place));
+                    by_name.entry(key).or_default().push((at, position));
                 }
             }
         }
         by_name
     }
 
-    /// The entry of a resource on a node that fits, if it is the only one.
-    pub fn find(&self, node: &str, rsc: &str, fits: impl Fn(&Entry) -> bool) -> Option<EntryId> {
+    /// The matching entry of a resource on a node, or `None` unless exactly one matches.
+    pub fn find(
+        &self,
+        node: &str,
+        rsc: &str,
+        is_match: impl Fn(&Entry) -> bool,
+    ) -> Option<EntryId> {
         let entries = self.of(node, rsc).flat_map(RscHistory::entries);
-        let mut fitting = entries.filter(|entry| fits(&self[*entry]));
-        fitting.next().filter(|_| fitting.next().is_none())
+        let mut matching = entries.filter(|entry| is_match(&self[*entry]));
+        matching.next().filter(|_| matching.next().is_none())
     }
 
-    /// Entries in the order in which they happened.
+    /// Sorts entries of one node from oldest to newest.
     pub fn sorted(&self, entries: impl DoubleEndedIterator<Item = EntryId>) -> Vec<EntryId> {
         let latest_first: Vec<EntryId> = entries.rev().collect();
         if latest_first.len() < 2 {
@@ -296,7 +289,10 @@ impl Histories {
         merge_sort(&latest_first, &mut |a, b| self.compare(a, b, true))
     }
 
-    /// Which of two entries is newer.
+    /// Compares two entries by age; the newer one is greater. This is not a total order.
+    ///
+    /// Call IDs decide on the same node, times between nodes, and transition numbers if one entry
+    /// is pending. `same_node` is assumed for old entries that do not name their node.
     pub fn compare(&self, one: EntryId, two: EntryId, same_node: bool) -> Ordering {
         let (a, b) = (&self[one], &self[two]);
         let same_node = match (a.on_node(), b.on_node()) {
@@ -327,7 +323,8 @@ impl Histories {
         }
     }
 
-    /// Which entries tell of the present: the last start, and the last stop, by place.
+    /// The positions in `sorted` of the last start and of the last completed stop, or -1 for none.
+    /// Without a start, the last promotion, demotion or successful monitor counts as one.
     pub fn active_range(&self, sorted: &[EntryId]) -> (i64, i64) {
         let (mut start, mut stop) = (-1_i64, -1_i64);
         let (mut monitor, mut promotion) = (-1_i64, -1_i64);
@@ -349,8 +346,7 @@ impl Histories {
     }
 }
 
-/// Which of two entries is newer by the transitions that made them; used while one of
-/// them is under way.
+/// Compares two entries, of which one is pending, by the transitions that requested them.
 fn compare_transitions(a: &Entry, b: &Entry) -> Ordering {
     let of = |entry: &Entry| -> Option<(i64, String)> {
         let key = key_of_magic(entry.magic()?)?;

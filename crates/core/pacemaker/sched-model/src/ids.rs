@@ -1,6 +1,6 @@
 //! Indices into the cluster's tables.
 
-/// Declares an index.
+/// Declares a typed index.
 macro_rules! index {
     ($(#[$about:meta])* $name:ident) => {
         $(#[$about])*
@@ -8,17 +8,18 @@ macro_rules! index {
         pub struct $name(u32);
 
         impl $name {
-            /// The index of a position.
+            /// The index for a position in its table.
             ///
             /// # Panics
-            /// Where a table has more entries than 32 bits count.
+            /// If the position does not fit in 32 bits.
             #[inline]
             pub fn new(at: usize) -> Self {
                 Self(u32::try_from(at).expect("tables are bounded by the document"))
             }
 
-            /// The position.
+            /// The position in the table.
             #[inline]
+            #[deprecated = "later:at=index"]
             pub const fn at(self) -> usize {
                 self.0 as usize
             }
@@ -27,20 +28,21 @@ macro_rules! index {
 }
 
 index! {
-    /// A node.
+    /// An index into `Cluster::nodes`.
     NodeIdx
 }
 index! {
-    /// A resource, an instance of one, or one inside another.
+    /// An index into `Cluster::resources`, which includes group members and clone instances.
     RscIdx
 }
 index! {
-    /// An action.
+    /// An index into `Cluster::actions`.
     ActionIdx
 }
 
 impl ActionIdx {
-    /// The number that graphs show; they count from 1.
+    /// The action's ID in the transition graph, which counts from 1.
+    #[deprecated = "later:number=graph_id"]
     pub const fn number(self) -> u32 {
         self.0 + 1
     }

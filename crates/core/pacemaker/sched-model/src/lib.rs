@@ -1,17 +1,17 @@
-//! The cluster as the scheduler sees it.
+//! The scheduler's model of the cluster, which corresponds to Pacemaker's `lib/pengine`.
 //!
-//! [`Cluster::unpack`] reads a CIB: options, nodes, resources with all their instances,
-//! and the history of what was done, with what failures mean. Everything lies in
-//! tables and is named by its place in one ([`NodeIdx`], [`RscIdx`], [`ActionIdx`]).
+//! [`Cluster::unpack`] reads a CIB: the options, the nodes, the resources with all their instances,
+//! and the resource history. The results are stored in tables and referred to by index
+//! ([`NodeIdx`], [`RscIdx`], [`ActionIdx`]).
 //!
-//! Reading the history already says that some actions are needed (a node must be
-//! fenced, a failed resource stopped); that is why the table of actions
-//! ([`action::Actions`]) is here, with the rules by which an action is made ([`create`]).
-//! What is decided beyond that is the scheduler's.
+//! Unpacking already creates some actions, such as the fencing of an unclean node or the stop of a
+//! failed resource. The action table ([`action::Actions`]) and the code that creates actions
+//! ([`create`]) therefore belong to this crate. All other decisions are made by the `scheduler`
+//! crate.
 //!
 //! ```text
-//!   document ─▶ options, nodes, definitions ─▶ resources and instances
-//!            ─▶ history ─▶ roles, failures, where all is active ─▶ first actions
+//!   CIB ─▶ options, nodes, definitions ─▶ resources and instances
+//!       ─▶ history ─▶ roles, failures, current nodes ─▶ recovery actions
 //! ```
 
 pub mod action;

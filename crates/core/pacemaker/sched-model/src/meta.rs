@@ -1,4 +1,4 @@
-//! Meta-attributes and parameters: of resources, and of their operations.
+//! Evaluates the meta-attributes and parameters of resources and of their operations.
 
 use std::sync::Arc;
 
@@ -15,11 +15,13 @@ use crate::resource::{OpPlace, Resource};
 use crate::role::{OnFail, Requires, Role, has_fence_params};
 use crate::rules::Facts;
 
-/// The timeout of operations that have none, in milliseconds.
+/// The timeout of an operation that has none configured.
 const DEFAULT_TIMEOUT_MS: i64 = 20_000;
 
 impl Cluster {
-    /// The meta-attributes of a resource in the making.
+    /// Evaluates the meta-attributes of a new resource. In order of precedence they come from its
+    /// XML attributes, its own sets, the sets of its ancestors, `rsc_defaults`, and its parent's
+    /// evaluated meta-attributes.
     pub fn resource_meta(
         &self,
         def: &Definition,
@@ -63,13 +65,13 @@ impl Cluster {
         meta
     }
 
-    /// The parameters of a resource, on a node where one is given.
+    /// The parameters of a resource, with rules evaluated for `node`. The result is cached.
     pub fn params(&mut self, rsc: RscIdx, node: Option<NodeIdx>) -> Arc<Attrs> {
         let node = node.filter(|_| self.params_vary(rsc));
-        let kin = self[rsc].kin;
-        let mut known = self[rsc].params.iter().chain(&self[kin].params);
-        if let Some((_, kept)) = known.find(|(of, _)| *of == node) {
-            return Arc::clone(kept);
+        let first_instance = self[rsc].kin;
+        let mut cache = self[rsc].params.iter().chain(&self[first_instance].params);
+        if let Some((_, cached)) = cache.find(|(of, _)| *of == node) {
+            return Arc::clone(cached);
         }
         let facts = Facts { node: self.attrs_of(node), ..self.facts() };
         let mut params = Attrs::new();
@@ -80,7 +82,7 @@ impl Cluster {
         }
         self.rsc_default_params.fill(&mut params, &facts);
         let params = Arc::new(params);
-        self[kin].params.push((node, Arc::clone(&params)));
+        self[first_instance].params.push((node, Arc::clone(&params)));
         params
     }
 
@@ -96,7 +98,8 @@ impl Cluster {
         self.rsc_default_params.have_rules()
     }
 
-    /// Sets a parameter of a resource for whoever asks from now on.
+    /// Overrides a parameter for this instance. Later calls of [`Cluster::params`] return the new
+    /// value.
     pub fn set_param(&mut self, rsc: RscIdx, node: Option<NodeIdx>, name: &str, to: &str) {
         let node = node.filter(|_| self.params_vary(rsc));
         let mut params = self.params(rsc, node);
@@ -106,7 +109,7 @@ impl Cluster {
         own.push((node, params));
     }
 
-    /// Whether a connection's address is that of the node its container is on.
+    /// Whether a connection has `addr="#uname"`, which means the name of its container's host.
     pub fn needs_replica_address(&mut self, rsc: RscIdx) -> bool {
         if !self[rsc].def.is_remote_connection() {
             return false;
@@ -115,8 +118,8 @@ impl Cluster {
         value(&params, "addr").is_some_and(|addr| addr.eq_ignore_ascii_case("#uname"))
     }
 
-    /// The name of the node that a replica's container is or will be on, where the
-    /// connection to it is by that name.
+    /// The address that replaces `#uname` for a replica's connection: the name of the node to which
+    /// its container is assigned, or else on which the container is active.
     pub fn replica_address(&mut self, rsc: RscIdx) -> Option<Arc<str>> {
         if !self.needs_replica_address(rsc) {
             return None;
@@ -127,7 +130,7 @@ impl Cluster {
         Some(Arc::clone(&self[node].name))
     }
 
-    /// The meta-attributes of an operation.
+    /// The meta-attributes of an operation. They are cached if they are the same on all nodes.
     pub fn op_meta(
         &mut self,
         rsc: RscIdx,
@@ -136,28 +139,31 @@ impl Cluster {
         interval_ms: u32,
         config: Option<&OpConfig>,
     ) -> Arc<Attrs> {
-        let Resource { kin, def, .. } = &self[rsc];
-        let (kin, ops) = (*kin, &def.ops);
-        let place = config.and_then(|op| ops.iter().position(|other| std::ptr::eq(other, op)));
-        let is_it = |((of, ms, at), _): &&(OpPlace, Arc<Attrs>)| {
-            of == task && *ms == interval_ms && *at == place
+        let Resource { kin: first_instance, def, .. } = &self[rsc];
+        let (first_instance, ops) = (*first_instance, &def.ops);
+        let op_index = config.and_then(|op| ops.iter().position(|other| std::ptr::eq(other, op)));
+        let is_match = |((of, ms, at), _): &&(OpPlace, Arc<Attrs>)| {
+            of == task && *ms == interval_ms && *at == op_index
         };
-        if let Some((_, kept)) = self[kin].op_metas.iter().find(is_it) {
-            return Arc::clone(kept);
+        if let Some((_, cached)) = self[first_instance].op_metas.iter().find(is_match) {
+            return Arc::clone(cached);
         }
         let depends_on_node = self.op_defaults.have_rules()
             || config.is_some_and(|config| config.meta.have_rules())
             || def.class().is_some_and(has_fence_params);
-        let told = self.reports.count();
-        let meta = Arc::new(self.work_out_op_meta(rsc, node, task, interval_ms, config));
-        // What is wrong with an operation is told each time.
-        if !depends_on_node && self.reports.count() == told {
-            self[kin].op_metas.push(((task.clone(), interval_ms, place), Arc::clone(&meta)));
+        let reports_before = self.reports.count();
+        let meta = Arc::new(self.evaluate_op_meta(rsc, node, task, interval_ms, config));
+        // A result that produced a report is not cached, because upstream logs it on each
+        // evaluation.
+        if !depends_on_node && self.reports.count() == reports_before {
+            self[first_instance]
+                .op_metas
+                .push(((task.clone(), interval_ms, op_index), Arc::clone(&meta)));
         }
         meta
     }
 
-    fn work_out_op_meta(
+    fn evaluate_op_meta(
         &mut self,
         rsc: RscIdx,
         node: Option<NodeIdx>,
@@ -218,43 +224,43 @@ impl Cluster {
         let timeout = if timeout <= 0 { DEFAULT_TIMEOUT_MS } else { timeout };
         put(&mut meta, "timeout", &timeout.min(i64::from(i32::MAX)).to_string());
         self.validate_on_fail(rsc, task, config, &mut meta);
-        self.start_delay(config, interval_ms, &mut meta);
+        self.set_start_delay(config, interval_ms, &mut meta);
         meta
     }
 
-    /// How long the first run of an operation is put off.
-    fn start_delay(&self, config: Option<&OpConfig>, interval_ms: u32, meta: &mut Attrs) {
+    /// Normalizes `start-delay` to milliseconds, or derives it from `interval-origin`.
+    fn set_start_delay(&self, config: Option<&OpConfig>, interval_ms: u32, meta: &mut Attrs) {
         if let Some(delay) = value(meta, "start-delay") {
             let delay = milliseconds(delay).unwrap_or(-1).clamp(0, i64::from(i32::MAX));
             put(meta, "start-delay", &delay.to_string());
         } else if let Some(origin) = value(meta, "interval-origin") {
-            let known = crate::rules::moment(origin, self.now, self.utc_offset_s);
-            if interval_ms != 0 && known.is_none() {
+            let parsed = crate::rules::moment(origin, self.now, self.utc_offset_s);
+            if interval_ms != 0 && parsed.is_none() {
                 let id = config.and_then(|config| config.id.as_deref()).unwrap_or("(missing ID)");
                 let text = format!(
                     "Ignoring 'interval-origin' for operation '{id}' because '{origin}' is not valid"
                 );
                 self.reports.config_error("unpack_interval_origin", text);
             }
-            if let Some(delay) = known.and_then(|origin| self.delay_to_origin(origin, interval_ms))
+            if let Some(delay) = parsed.and_then(|origin| self.delay_to_origin(origin, interval_ms))
             {
                 put(meta, "start-delay", &delay.to_string());
             }
         }
     }
 
-    /// Milliseconds until an interval that is counted from an origin begins anew.
+    /// The milliseconds until the next time that is a whole number of intervals from `origin`.
     fn delay_to_origin(&self, origin: i64, interval_ms: u32) -> Option<i64> {
         let interval = i64::from(interval_ms / 1000);
         if interval == 0 {
             return None;
         }
-        let passed = (self.now - origin) % interval;
-        let delay = if passed <= 0 { -passed } else { interval - passed };
+        let elapsed = (self.now - origin) % interval;
+        let delay = if elapsed <= 0 { -elapsed } else { interval - elapsed };
         Some(delay * 1000)
     }
 
-    /// What an operation waits for.
+    /// The cluster condition that an operation requires. Only starts and promotions have one.
     pub fn op_requires(&self, rsc: RscIdx, task: &Task) -> Requires {
         if !matches!(task, Task::Start | Task::Promote) {
             Requires::Nothing
@@ -267,18 +273,18 @@ impl Cluster {
         }
     }
 
-    /// What a failure of an operation leads to.
+    /// Parses an operation's `on-fail`. The default depends on the task and on the resource.
     pub fn parse_on_fail(
         &self,
         rsc: RscIdx,
         task: &Task,
         interval_ms: u32,
-        word: Option<&str>,
+        configured: Option<&str>,
     ) -> OnFail {
         let resource = &self[rsc];
         let managed = resource.is(RscFlags::MANAGED);
-        self.complain_of_on_fail(rsc, task, word);
-        let mut chosen = match word.map(str::to_ascii_lowercase).as_deref() {
+        self.report_invalid_on_fail(rsc, task, configured);
+        let mut chosen = match configured.map(str::to_ascii_lowercase).as_deref() {
             Some("block") => Some(OnFail::Block),
             Some("fence") if self.options.fencing => Some(OnFail::Fence),
             Some("fence" | "stop") => Some(OnFail::Stop),
@@ -291,16 +297,16 @@ impl Cluster {
             _ => None,
         };
         let is_probe = *task == Task::Monitor && interval_ms == 0;
-        let resets = resource.is_remote_node
+        let is_remote_connection = resource.is_remote_node
             && !is_probe
             && *task != Task::Start
             && self.node_named(&resource.id).is_some_and(|node| self.is_remote_node(node));
-        if resets && !managed {
+        if is_remote_connection && !managed {
             chosen = None;
         }
         chosen.unwrap_or(if resource.container.is_some() {
             OnFail::RestartContainer
-        } else if resets {
+        } else if is_remote_connection {
             if managed { OnFail::ResetRemote } else { OnFail::Stop }
         } else if *task == Task::Stop {
             if self.options.fencing { OnFail::Fence } else { OnFail::Block }
@@ -309,8 +315,8 @@ impl Cluster {
         })
     }
 
-    fn complain_of_on_fail(&self, rsc: RscIdx, task: &Task, word: Option<&str>) {
-        const KNOWN: [&str; 10] = [
+    fn report_invalid_on_fail(&self, rsc: RscIdx, task: &Task, configured: Option<&str>) {
+        const VALID: [&str; 10] = [
             "block",
             "fence",
             "standby",
@@ -322,11 +328,13 @@ impl Cluster {
             "restart-container",
             "demote",
         ];
-        let Some(word) = word else { return };
+        let Some(configured) = configured else { return };
         let id = &self[rsc].id;
-        let text = if !KNOWN.iter().any(|known| known.eq_ignore_ascii_case(word)) {
-            format!("Using default 'on-fail' for {task} of {id} because '{word}' is not valid")
-        } else if word.eq_ignore_ascii_case("fence") && !self.options.fencing {
+        let text = if !VALID.iter().any(|valid| valid.eq_ignore_ascii_case(configured)) {
+            format!(
+                "Using default 'on-fail' for {task} of {id} because '{configured}' is not valid"
+            )
+        } else if configured.eq_ignore_ascii_case("fence") && !self.options.fencing {
             format!(
                 "Resetting 'on-fail' for {task} of {id} to 'stop' because 'fence' is not valid when \
                  fencing is disabled"
@@ -337,7 +345,7 @@ impl Cluster {
         self.reports.config_error("unpack_operation_on_fail", text);
     }
 
-    /// The role that a resource has after an operation failed.
+    /// The role that a resource takes after an operation has failed.
     pub fn role_after_failure(
         &self,
         rsc: RscIdx,
@@ -350,19 +358,20 @@ impl Cluster {
             OnFail::ResetRemote if self[rsc].remote_reconnect_ms != 0 => Role::Stopped,
             _ => Role::Unknown,
         };
-        let word = value(meta, "role_after_failure");
-        if let Some(word) = word.filter(|_| !self.feature_set.has_schema_4_0()) {
-            const PLACE: &str = "pcmk__role_after_failure";
-            self.reports.once(Once::RoleAfterFailure, PLACE, || {
+        let configured = value(meta, "role_after_failure");
+        if let Some(configured) = configured.filter(|_| !self.feature_set.has_schema_4_0()) {
+            const FUNCTION: &str = "pcmk__role_after_failure";
+            self.reports.once(Once::RoleAfterFailure, FUNCTION, || {
                 "Support for role_after_failure is deprecated and will be removed in a future \
                  release"
                     .into()
             });
             if role == Role::Unknown {
-                role = self.role_named(Some(word));
+                role = self.role_named(Some(configured));
                 if role == Role::Unknown {
-                    let text = format!("Ignoring invalid value {word} for role_after_failure");
-                    self.reports.tolerated_error(PLACE, text);
+                    let text =
+                        format!("Ignoring invalid value {configured} for role_after_failure");
+                    self.reports.tolerated_error(FUNCTION, text);
                 }
             }
         }
@@ -373,13 +382,12 @@ impl Cluster {
         }
     }
 
-    /// Whether anything of this kind is above a resource, itself included.
     pub fn has_kind(&self, rsc: RscIdx, kind: Kind) -> bool {
         self[rsc].kind() == kind
     }
 }
 
-/// Takes over what is not there yet.
+/// Copies the values that `meta` does not have yet.
 fn inherit(meta: &mut Attrs, from: &Attrs) {
     for (name, value) in from {
         if !value.eq_ignore_ascii_case("#default") {
@@ -389,7 +397,7 @@ fn inherit(meta: &mut Attrs, from: &Attrs) {
 }
 
 impl Cluster {
-    /// Leaves out a response to failure that an operation cannot have.
+    /// Applies [`normalize_on_fail`], and reports a value that it has removed.
     fn validate_on_fail(
         &self,
         rsc: RscIdx,
@@ -399,12 +407,12 @@ impl Cluster {
     ) {
         let before = value(meta, "on-fail").map(str::to_owned);
         let def = &self[rsc].def;
-        validate_on_fail(def, task, config, meta);
-        let Some(word) = before.filter(|_| value(meta, "on-fail").is_none()) else { return };
+        normalize_on_fail(def, task, config, meta);
+        let Some(configured) = before.filter(|_| value(meta, "on-fail").is_none()) else { return };
         let id = &self[rsc].id;
         let text = if *task == Task::Stop {
             format!(
-                "Resetting 'on-fail' for {id} stop action to default value because '{word}' is not \
+                "Resetting 'on-fail' for {id} stop action to default value because '{configured}' is not \
                  allowed for stop"
             )
         } else {
@@ -418,34 +426,37 @@ impl Cluster {
     }
 }
 
-/// Leaves out a response to failure that an operation cannot have.
-fn validate_on_fail(def: &Definition, task: &Task, config: Option<&OpConfig>, meta: &mut Attrs) {
-    let word = value(meta, "on-fail").map(str::to_ascii_lowercase);
+/// Removes an `on-fail` value that is not allowed for the task, and sets the values that some tasks
+/// imply.
+fn normalize_on_fail(def: &Definition, task: &Task, config: Option<&OpConfig>, meta: &mut Attrs) {
+    let configured = value(meta, "on-fail").map(str::to_ascii_lowercase);
     let is_promoted_monitor = |op: &OpConfig| {
         let promoted = op.role.as_deref().is_some_and(|role| {
             role.eq_ignore_ascii_case("Promoted") || role.eq_ignore_ascii_case("Master")
         });
         op.name == Some(Task::Monitor) && promoted && op.interval_ms != 0
     };
-    match (task, word.as_deref()) {
+    match (task, configured.as_deref()) {
         (Task::Stop, Some("standby" | "demote" | "stop")) => {
             meta.remove("on-fail");
         }
-        // A demotion takes over what its promoted monitors say.
+        // A demotion inherits `on-fail` from the monitors of the promoted role.
         (Task::Demote, None) => {
             for op in def.ops.iter().filter(|op| op.enabled && is_promoted_monitor(op)) {
-                if let Some(theirs) = op.attr("on-fail")
-                    && !theirs.eq_ignore_ascii_case("demote")
+                if let Some(inherited) = op.attr("on-fail")
+                    && !inherited.eq_ignore_ascii_case("demote")
                 {
-                    put(meta, "on-fail", theirs);
+                    put(meta, "on-fail", inherited);
                 }
             }
         }
-        (Task::LrmDelete, word) if word != Some("ignore") => put(meta, "on-fail", "ignore"),
+        (Task::LrmDelete, configured) if configured != Some("ignore") => {
+            put(meta, "on-fail", "ignore");
+        }
         (_, Some("demote")) => {
-            let may =
+            let is_allowed =
                 config.is_some_and(|op| op.name == Some(Task::Promote) || is_promoted_monitor(op));
-            if !may {
+            if !is_allowed {
                 meta.remove("on-fail");
             }
         }

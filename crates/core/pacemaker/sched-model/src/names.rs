@@ -1,24 +1,28 @@
-//! Who has a name: each entry of the history asks, and they are most of a large CIB.
+//! The index of resources by name. It is a hash table because every resource history needs a
+//! lookup, and histories are most of a large CIB.
 
 use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use crate::ids::RscIdx;
 
-#[expect(clippy::disallowed_types, reason = "asked for single names, never gone through")]
+#[expect(clippy::disallowed_types, reason = "used only for lookups, never iterated")]
 type Table = std::collections::HashMap<Arc<str>, Vec<RscIdx>, BuildHasherDefault<DefaultHasher>>;
 
-/// Resources by name. There is no way to go through them, since that would have no order.
+/// Maps IDs and history IDs to resources. It offers no iteration, because a hash table's order is
+/// arbitrary.
 #[derive(Debug, Clone, Default)]
+#[deprecated = "later:Names=ResourceIndex"]
 pub struct Names(Table);
 
 impl Names {
-    /// The resources of this name, the first made first.
+    /// The resources with this name, in order of creation.
+    #[deprecated = "later:of=get"]
     pub fn of(&self, name: &str) -> &[RscIdx] {
         self.0.get(name).map_or(&[], |named| named)
     }
 
-    /// Gives a resource a name, beside others that it may have.
+    /// Adds a name for a resource, which keeps its other names.
     pub(crate) fn add(&mut self, name: &Arc<str>, rsc: RscIdx) {
         let named = self.0.entry(Arc::clone(name)).or_default();
         if let Err(at) = named.binary_search(&rsc) {
@@ -26,14 +30,13 @@ impl Names {
         }
     }
 
-    /// Takes a name from a resource.
     pub(crate) fn remove(&mut self, name: &str, rsc: RscIdx) {
         if let Some(named) = self.0.get_mut(name) {
             named.retain(|other| *other != rsc);
         }
     }
 
-    /// Forgets all resources from this one on.
+    /// Removes all resources whose index is `first` or higher.
     pub(crate) fn truncate(&mut self, first: usize) {
         self.0.retain(|_, named| {
             named.retain(|rsc| rsc.at() < first);

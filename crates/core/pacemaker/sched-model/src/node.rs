@@ -1,4 +1,4 @@
-//! Nodes.
+//! The scheduler's view of a node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,81 +10,78 @@ use crate::digest::Digest;
 use crate::ids::RscIdx;
 use crate::role::Discovery;
 
-/// What kind of node it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeKind {
-    /// A full member.
+    /// A member of the Corosync cluster.
     Cluster,
-    /// One that pacemaker-remoted runs on: remote, guest, or a bundle's replica.
+    /// A Pacemaker Remote node: a remote, guest or bundle node.
     Remote,
-    /// One that only answers, of old inputs.
+    /// A node that only votes and runs no resources. This type is deprecated.
     Ping,
 }
 
-/// How much of a named capacity there is.
+/// Utilization amounts by name.
 pub type Capacity = BTreeMap<Arc<str>, i32>;
 
-/// A node: what is configured, what its state says, what is decided about it.
+/// A node's configuration, its state, and what the scheduler has assigned to it.
 #[derive(Debug, Clone)]
 pub struct Node {
-    /// Its id.
     pub id: Arc<str>,
-    /// Its name.
     pub name: Arc<str>,
-    /// Its kind.
     pub kind: NodeKind,
-    /// The score that all resources have on it.
+    /// The base score of every resource on this node.
     pub score: i32,
-    /// Whether resources are looked for on it, where nothing else is said.
+    /// The default `resource-discovery` of resources on this node.
     pub discovery: Discovery,
-    /// It takes part.
+    /// Whether the node is a member of the cluster, or its remote connection is active.
     pub online: bool,
-    /// It runs nothing by the administrator's wish, or because of a failure.
+    /// Whether the node must not run resources: by its `standby` attribute, after a failure, or
+    /// while it is pending.
     pub standby: bool,
-    /// It runs nothing because of a failure.
+    /// Whether a failure with `on-fail=standby` caused the standby.
     pub standby_onfail: bool,
-    /// It is joining.
+    /// Whether the node is a cluster member whose controller has not joined yet.
     pub pending: bool,
-    /// It must be fenced before anything is started that may be active on it.
+    /// Whether the node must be fenced before resources that may be active on it are recovered.
     pub unclean: bool,
-    /// Nothing has been heard of it.
+    /// Whether the status section has no usable state for the node.
     pub unseen: bool,
-    /// It is leaving.
+    /// Whether the node is shutting down.
     pub shutdown: bool,
-    /// It should take part.
+    /// Whether the node's expected state is `member`, so that its loss is a failure.
     pub expected_up: bool,
-    /// It is the DC.
     pub is_dc: bool,
-    /// Nothing is done on it.
+    /// Whether the node is in maintenance mode, which makes its resources unmanaged.
     pub maintenance: bool,
-    /// Resources are looked for on it at all.
+    /// The node attribute `resource-discovery-enabled`. If it is false, nothing is probed here.
     pub discovery_enabled: bool,
-    /// The remote node must be fenced or its container restarted.
+    /// Whether the remote node must be fenced, or the guest's container restarted.
     pub remote_requires_reset: bool,
-    /// The remote node has been fenced.
+    /// Whether the node state records that the remote node has been fenced.
     pub remote_was_fenced: bool,
-    /// The remote node has been told that it is in maintenance.
+    /// Whether the node state records that the remote node's connection is in maintenance mode.
     pub remote_maintenance: bool,
-    /// Its history has been read.
+    /// Whether the node's resource history has been unpacked.
     pub unpacked: bool,
-    /// Attributes, permanent and transient.
+    /// The permanent, transient and built-in node attributes.
     pub attrs: Attrs,
-    /// What its resources have left of its capacities.
+    /// The utilization capacity that assigned resources have not consumed.
     pub capacity: Capacity,
-    /// The connection, of remote nodes.
+    /// The connection resource of a Pacemaker Remote node.
     pub connection: Option<RscIdx>,
-    /// Primitives that run on it.
+    /// The primitives that are active on the node.
     pub running: Vec<RscIdx>,
-    /// How many resources have been placed on it.
+    /// The number of resources that have been assigned to the node.
+    #[deprecated = "later:placed=assigned_count"]
     pub placed: u32,
-    /// The priorities of what runs on it.
+    /// The sum of the priorities of the active resources, for `priority-fencing-delay`.
     pub priority: i32,
-    /// Digests of operations' parameters, by resource, task and interval.
+    /// A cache of parameter digests, by resource, task and interval.
     pub digests: BTreeMap<(RscIdx, Task, u32), Digest>,
 }
 
 impl Node {
-    /// A node of which nothing is known yet.
+    /// An offline node without attributes.
     pub fn new(id: &str, name: &str, kind: NodeKind, score: i32) -> Self {
         Self {
             id: id.into(),
@@ -117,7 +114,7 @@ impl Node {
         }
     }
 
-    /// Whether pacemaker-remoted runs on it.
+    /// Whether this is a remote, guest or bundle node.
     pub fn is_remote(&self) -> bool {
         self.kind == NodeKind::Remote
     }

@@ -1,32 +1,33 @@
-//! What a resource has for each node: whether it may run there, and how gladly.
+//! A resource's allowed nodes with their scores, and sets of nodes.
 
 use crate::ids::NodeIdx;
 use crate::role::Discovery;
 
-/// A node as one resource sees it.
+/// A resource's entry for one of its allowed nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[deprecated = "later:Entry=AllowedNode"]
 pub struct Entry {
-    /// How gladly the resource runs there.
+    /// The resource's preference for the node. A negative score prevents it from running there.
     pub score: i32,
-    /// How many instances have been placed there.
+    /// The number of the resource's instances that are assigned to the node.
     pub count: i32,
-    /// Whether its state is looked for there.
+    /// Whether the resource is probed on the node.
     pub discovery: Discovery,
 }
 
 impl Entry {
-    /// An entry of this score, with nothing placed.
+    /// An entry without assigned instances.
+    #[deprecated = "later:scored=new"]
     pub fn scored(score: i32, discovery: Discovery) -> Self {
         Self { score, count: 0, discovery }
     }
 }
 
-/// Some nodes, a bit for each.
+/// A set of nodes, as a bitmap of their indices.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeSet(Vec<u64>);
 
 impl NodeSet {
-    /// Adds a node.
     pub fn insert(&mut self, node: NodeIdx) {
         let (word, bit) = (node.at() / 64, node.at() % 64);
         if self.0.len() <= word {
@@ -35,46 +36,40 @@ impl NodeSet {
         self.0[word] |= 1 << bit;
     }
 
-    /// Whether a node is one of them.
     #[inline]
     pub fn contains(&self, node: NodeIdx) -> bool {
         self.0.get(node.at() / 64).is_some_and(|word| (word >> (node.at() % 64)) & 1 == 1)
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// All of them.
     pub fn iter(&self) -> impl Iterator<Item = NodeIdx> {
         (0..self.0.len() * 64).map(NodeIdx::new).filter(|node| self.contains(*node))
     }
 }
 
-/// Nodes and what is known of them, in the order of the nodes' indices.
+/// A resource's allowed nodes. Iteration is in the order of the nodes' indices.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeTable(Vec<Option<Entry>>);
 
 impl NodeTable {
-    /// The entry of a node.
     #[inline]
     pub fn get(&self, node: NodeIdx) -> Option<&Entry> {
         self.0.get(node.at())?.as_ref()
     }
 
-    /// The entry of a node, to change it.
     #[inline]
     pub fn get_mut(&mut self, node: NodeIdx) -> Option<&mut Entry> {
         self.0.get_mut(node.at())?.as_mut()
     }
 
-    /// Whether it has the node.
+    #[deprecated = "later:has=contains"]
     pub fn has(&self, node: NodeIdx) -> bool {
         self.get(node).is_some()
     }
 
-    /// Puts a node in, or replaces it.
     pub fn insert(&mut self, node: NodeIdx, entry: Entry) {
         if self.0.len() <= node.at() {
             self.0.resize(node.at() + 1, None);
@@ -82,31 +77,26 @@ impl NodeTable {
         self.0[node.at()] = Some(entry);
     }
 
-    /// Takes a node out.
     pub fn remove(&mut self, node: NodeIdx) {
         if let Some(slot) = self.0.get_mut(node.at()) {
             *slot = None;
         }
     }
 
-    /// All nodes in it.
     pub fn iter(&self) -> impl Iterator<Item = (NodeIdx, &Entry)> {
         let slots = self.0.iter().enumerate();
         slots.filter_map(|(at, slot)| slot.as_ref().map(|entry| (NodeIdx::new(at), entry)))
     }
 
-    /// All nodes in it, to change them.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (NodeIdx, &mut Entry)> {
         let slots = self.0.iter_mut().enumerate();
         slots.filter_map(|(at, slot)| slot.as_mut().map(|entry| (NodeIdx::new(at), entry)))
     }
 
-    /// The nodes alone.
     pub fn nodes(&self) -> Vec<NodeIdx> {
         self.iter().map(|(node, _)| node).collect()
     }
 
-    /// Whether it has no node.
     pub fn is_empty(&self) -> bool {
         self.0.iter().all(Option::is_none)
     }

@@ -1,4 +1,4 @@
-//! The cluster's options.
+//! The cluster options that the scheduler uses.
 
 use std::sync::Arc;
 
@@ -14,90 +14,96 @@ use crate::rules::Facts;
 
 mod validity;
 
-/// How node health counts.
+/// The option `node-health-strategy`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[deprecated = "later:Health=HealthStrategy"]
 pub enum Health {
-    /// Not at all.
+    /// Health attributes are ignored.
     #[default]
     None,
-    /// Red nodes are left.
+    /// Resources move away from red nodes.
     MigrateOnRed,
-    /// Only green nodes are used.
+    /// Resources run only on green nodes.
     OnlyGreen,
-    /// The scores of the colours are added to the base.
+    /// The configured scores of the colours are added to `node-health-base`.
     Progressive,
-    /// The scores of the colours are added.
+    /// The configured scores of the colours are added, without a base.
     Custom,
 }
 
-/// How nodes are chosen with regard to utilization.
+/// The option `placement-strategy`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[deprecated = "later:Placement=PlacementStrategy"]
 pub enum Placement {
-    /// Without regard to it.
+    /// Utilization is ignored.
     #[default]
     Default,
-    /// Where there is room.
+    /// A node needs enough free capacity.
     Utilization,
-    /// Where there is room, on as few nodes as possible.
+    /// As `Utilization`, using as few nodes as possible.
     Minimal,
-    /// Where there is room, evenly.
+    /// As `Utilization`, preferring the node with the most free capacity.
     Balanced,
 }
 
-/// The cluster's options, with the defaults of the reference.
+/// The parsed cluster options, with upstream's defaults.
 #[derive(Debug, Clone)]
+#[deprecated = "later:Options=ClusterOptions"]
 pub struct Options {
-    /// Resources are looked for where they may be.
+    /// `enable-startup-probes`.
+    #[deprecated = "later:probe=startup_probes"]
     pub probe: bool,
-    /// Fencing is configured, or a watchdog there.
+    /// Whether a fence device is configured, or `have-watchdog` is set.
+    #[deprecated = "later:have_fencing=has_fence_device"]
     pub have_fencing: bool,
-    /// A resource says that it needs unfencing.
+    /// Whether any resource requires or provides unfencing.
+    #[deprecated = "later:unfencing=unfencing_enabled"]
     pub unfencing: bool,
-    /// Fencing is switched on.
+    /// `stonith-enabled`.
+    #[deprecated = "later:fencing=fencing_enabled"]
     pub fencing: bool,
-    /// How nodes are fenced.
+    /// `stonith-action`.
     pub fence_action: Arc<str>,
-    /// Several nodes may be fenced at a time.
+    /// Whether several nodes may be fenced at a time.
     pub concurrent_fencing: bool,
     /// A partition without quorum fences its remote nodes even if others may host them.
     pub fence_remote_without_quorum: bool,
-    /// The delay of fencing what is worth more, in seconds.
+    /// In seconds.
     pub priority_fencing_delay: i64,
-    /// Everything is stopped.
+    /// `stop-all-resources`.
     pub stop_all: bool,
-    /// Resources may run where nothing speaks against it.
+    /// `symmetric-cluster`: resources may run on any node by default.
     pub symmetric: bool,
-    /// What happens without quorum.
+    /// `no-quorum-policy`, after the fallback from `fence` to `stop`.
     pub no_quorum: NoQuorum,
-    /// Resources that left the configuration are stopped.
+    /// `stop-orphan-resources`.
     pub stop_removed: bool,
-    /// Recurring operations that left it are cancelled.
+    /// `stop-orphan-actions`.
     pub cancel_removed: bool,
-    /// What was stopped is forgotten.
+    /// Whether a resource's history is deleted after its stop. This option is deprecated.
     pub remove_after_stop: bool,
-    /// Nothing is done.
+    /// `maintenance-mode`.
     pub maintenance: bool,
-    /// A failed start bans a resource.
+    /// Whether one failed start bans a resource from the node.
     pub start_failure_fatal: bool,
-    /// Nodes that have not been seen are fenced.
+    /// Whether unseen nodes are fenced. This is false if fencing is disabled.
     pub startup_fencing: bool,
-    /// How node health counts.
     pub health: Health,
-    /// Its name, as configured.
+    /// `node-health-strategy` as it is written.
     pub health_name: Arc<str>,
-    /// The base of progressive health.
+    /// `node-health-base`.
     pub health_base: i32,
-    /// What the colours are worth.
+    /// The scores of red, yellow and green under the health strategy.
+    #[deprecated = "later:colours=health_scores"]
     pub colours: HealthScores,
-    /// How nodes are chosen.
     pub placement: Placement,
-    /// Resources are locked to nodes that are shut down.
+    /// Whether resources stay locked to a node that shuts down cleanly.
     pub shutdown_lock: bool,
-    /// For so many seconds; 0 for ever.
+    /// The duration of a shutdown lock in seconds, or 0 for no limit.
     pub shutdown_lock_limit: i64,
-    /// A joining node is fenced after so many seconds; 0 for never.
+    /// The seconds after which a pending node is fenced, or 0 for no limit.
     pub node_pending_timeout: i64,
-    /// All that was configured.
+    /// All configured options by name, without invalid values that were reset.
     pub all: Attrs,
 }
 
@@ -113,7 +119,7 @@ impl Options {
     }
 }
 
-/// Reads the options of a cluster.
+/// Reads `crm_config`. If the context has reports, invalid values are reported and reset.
 pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
     let mut all = Attrs::new();
     let section = document.root().descendants().find(|n| n.is("crm_config"));
@@ -128,14 +134,14 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
         for option in ignored {
             reports.tolerated_warning("unpack_config", option.to_string());
         }
-        validity::keep_valid(&mut all, feature_set, reports);
-        validity::complain(document, &all, reports);
+        validity::remove_invalid(&mut all, feature_set, reports);
+        validity::report_risky_settings(document, &all, reports);
         validity::warn_of_deprecated(&all, feature_set, reports);
     }
-    let if_known = |option: &OptionSpec| {
+    let if_supported = |option: &OptionSpec| {
         option.at(feature_set).map(|current| current.boolean(configured(&all, option)))
     };
-    let flag = |option: &OptionSpec| if_known(option).unwrap_or(false);
+    let flag = |option: &OptionSpec| if_supported(option).unwrap_or(false);
     let seconds =
         |option: &OptionSpec| i64::from(option.interval_ms(configured(&all, option)) / 1000);
     let score = |option: &OptionSpec| option.score(configured(&all, option));
@@ -148,11 +154,11 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
     Options {
         probe: flag(&cluster::ENABLE_STARTUP_PROBES),
         have_fencing: flag(&cluster::HAVE_WATCHDOG),
-        unfencing: wants_unfencing(document),
+        unfencing: uses_unfencing(document),
         fencing,
         fence_action: fence_action.into(),
         concurrent_fencing: flag(&cluster::CONCURRENT_FENCING),
-        fence_remote_without_quorum: if_known(&cluster::FENCE_REMOTE_WITHOUT_QUORUM)
+        fence_remote_without_quorum: if_supported(&cluster::FENCE_REMOTE_WITHOUT_QUORUM)
             .unwrap_or(true),
         priority_fencing_delay: seconds(&cluster::PRIORITY_FENCING_DELAY),
         stop_all: flag(&cluster::STOP_ALL_RESOURCES),
@@ -167,7 +173,7 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
         health,
         health_name,
         health_base: score(&cluster::NODE_HEALTH_BASE),
-        colours: colours(health, score),
+        colours: read_health_scores(health, score),
         placement: read_placement(&all),
         shutdown_lock: flag(&cluster::SHUTDOWN_LOCK),
         shutdown_lock_limit: seconds(&cluster::SHUTDOWN_LOCK_LIMIT),
@@ -220,7 +226,7 @@ fn read_health(all: &Attrs) -> (Health, Arc<str>) {
     (health, option.text(configured(all, option)).into())
 }
 
-fn colours(health: Health, score: impl Fn(&OptionSpec) -> i32) -> HealthScores {
+fn read_health_scores(health: Health, score: impl Fn(&OptionSpec) -> i32) -> HealthScores {
     match health {
         Health::None => HealthScores::default(),
         Health::MigrateOnRed => HealthScores { red: -INFINITY, ..HealthScores::default() },
@@ -233,15 +239,16 @@ fn colours(health: Health, score: impl Fn(&OptionSpec) -> i32) -> HealthScores {
     }
 }
 
-/// Whether a resource, or the defaults of all, say that unfencing is needed or provided.
-fn wants_unfencing(document: &Document) -> bool {
-    let asks = |pair: NodeRef<'_>| {
+/// Whether any resource, or `rsc_defaults`, requires or provides unfencing.
+fn uses_unfencing(document: &Document) -> bool {
+    let mentions_unfencing = |pair: NodeRef<'_>| {
         pair.is("nvpair")
             && pair.attr("value") == Some("unfencing")
             && matches!(pair.attr("name"), Some("provides" | "requires"))
     };
     let Some(configuration) = document.root().child("configuration") else { return false };
-    let sets = |node: NodeRef<'_>| node.is("meta_attributes") && node.elements().any(asks);
+    let sets =
+        |node: NodeRef<'_>| node.is("meta_attributes") && node.elements().any(mentions_unfencing);
     let in_resources = configuration
         .child("resources")
         .is_some_and(|resources| resources.descendants().any(|n| n.is_element() && sets(n)));

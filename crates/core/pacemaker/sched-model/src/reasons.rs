@@ -1,11 +1,12 @@
-//! Why: what each change of a score came from, and what asked for a fencing.
+//! Records the cause of each score change and each fencing, for explanations.
 //!
-//! A [`Ledger`] is kept only where an explanation is asked for ([`Cluster::keep_reasons`]).
-//! Whoever changes scores says first what for ([`Cluster::because`]), and has it entered
-//! ([`Cluster::entered`], [`Cluster::settle`]); where scores are taken back, so are the
-//! entries ([`Cluster::mark`], [`Cluster::take_back`]). So the entries of a resource on a
-//! node always add up to its score there, and where they do not, an entry says that it is
-//! not known why. Without a ledger all of this is a test of one pointer.
+//! A [`ReasonLedger`] exists only after [`Cluster::record_reasons`]. Code that changes scores first
+//! sets the cause ([`Cluster::set_cause`]) and then records the change
+//! ([`Cluster::record_score_added`], [`Cluster::record_score_changes`]). When scores are rolled
+//! back, so are the records ([`Cluster::score_checkpoint`], [`Cluster::rollback_score_log`]).
+//!
+//! The records of a resource on a node therefore always add up to its score there. Any difference
+//! is recorded with the kind [`UNKNOWN`]. Without a ledger, each call costs one pointer check.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,27 +21,26 @@ use crate::flags::RscFlags;
 use crate::history::{Entry, EntryId};
 use crate::ids::{NodeIdx, RscIdx};
 
-/// Where something was said.
+/// The part of the CIB that a cause comes from.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Origin {
-    /// An element of the configuration: its id.
+    /// The ID of a configuration element.
     Configuration(Arc<str>),
-    /// An entry of the history: the node's name, the entry's id.
+    /// The name of a node, and the ID of an entry in its history.
     History(Arc<str>, Arc<str>),
 }
 
-/// Why something is as it is.
+/// The reason for a score, a failure or a fencing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cause {
-    /// What kind of cause it is, in one word for programs.
+    /// A one-word category, for machine-readable output.
     pub kind: &'static str,
-    /// The cause in words. "It" is the resource that is being explained.
+    /// A description, in which "it" is the resource that is being explained.
     pub text: String,
-    /// Where it was said.
     pub origins: Vec<Origin>,
     /// What the administrator can do about it, as a full sentence.
     pub remedy: Option<String>,
-    /// The colocation that it stands for, as an index into the scheduler's table.
+    /// The colocation behind this cause, as an index into the scheduler's table.
     pub colocation: Option<usize>,
     /// The text is the same for all nodes, and "on NODES" completes it.
     pub takes_nodes: bool,
@@ -50,7 +50,7 @@ pub struct Cause {
     pub depends_on: Option<RscIdx>,
 }
 
-/// The kind of a change that nobody accounted for: a mistake of ours.
+/// The kind of a score change without a recorded cause, which is a bug in the scheduler.
 pub const UNKNOWN: &str = "unknown";
 
 impl Default for Cause {
@@ -60,7 +60,6 @@ impl Default for Cause {
 }
 
 impl Cause {
-    /// A cause.
     pub fn new(kind: &'static str, text: impl Into<String>) -> Self {
         Self {
             kind,
@@ -87,15 +86,17 @@ impl Cause {
         Self { depends_on, ..self }
     }
 
-    /// With an element of the configuration that says so.
+    /// Adds a configuration element as an origin.
     #[must_use]
+    #[deprecated = "later:from=with_config_origin"]
     pub fn from(mut self, id: &str) -> Self {
         self.origins.push(Origin::Configuration(id.into()));
         self
     }
 
-    /// With a resource, by what of the configuration it is made from.
+    /// Adds the configuration of a resource, of its bundle and of its container as origins.
     #[must_use]
+    #[deprecated = "later:of=with_resource_origin"]
     pub fn of(mut self, cluster: &Cluster, rsc: RscIdx) -> Self {
         let mut ids = vec![Arc::clone(&cluster[rsc].def.id)];
         if cluster.is_bundled(rsc) {
@@ -111,7 +112,7 @@ impl Cause {
         if !cluster[rsc].is(RscFlags::REMOVED) {
             return self;
         }
-        // What is not configured any more is known by its history alone.
+        // An orphan has no configuration, so cite its history.
         let name = cluster[rsc].history_name.as_deref().unwrap_or(&cluster[rsc].id);
         let nodes = cluster.node_order.iter().map(|node| &cluster[*node].name);
         let mut entries = nodes.filter_map(|node| Some((node, cluster.last_entry(node, name)?)));
@@ -121,13 +122,14 @@ impl Cause {
         }
     }
 
-    /// With a node, or with the connection that makes it one.
+    /// Adds the configuration of a node as an origin, or that of a remote node's connection.
     #[must_use]
+    #[deprecated = "later:at=with_node_origin"]
     pub fn at(self, cluster: &Cluster, node: NodeIdx) -> Self {
         match cluster[node].connection {
             Some(connection) => self.of(cluster, connection),
             None if cluster[node].is_remote() => {
-                // Its connection is not configured any more, and it has a history.
+                // The connection is not configured, so cite the node's history.
                 let name = &cluster[node].name;
                 let states = cluster.histories.states.iter();
                 let mut states = states.filter(|state| state.id.as_deref() == Some(&**name));
@@ -143,8 +145,9 @@ impl Cause {
         }
     }
 
-    /// With an entry of the history that says so.
+    /// Adds a history entry as an origin.
     #[must_use]
+    #[deprecated = "later:done=with_history_origin"]
     pub fn done(mut self, node: &Arc<str>, entry: &str) -> Self {
         self.origins.push(Origin::History(Arc::clone(node), entry.into()));
         self
@@ -152,6 +155,7 @@ impl Cause {
 
     /// Adds the origins of another cause, and its remedy if this one has none.
     #[must_use]
+    #[deprecated = "later:after=with_origins_of"]
     pub fn after(mut self, other: Option<&Self>) -> Self {
         self.origins.extend(other.into_iter().flat_map(|other| other.origins.iter().cloned()));
         self.remedy = self.remedy.take().or_else(|| other?.remedy.clone());
@@ -159,17 +163,18 @@ impl Cause {
     }
 }
 
-/// What an entry does to a score.
+/// A change of a score.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[deprecated = "later:Change=ScoreChange"]
 pub enum Change {
-    /// This is added, as scores are added.
+    /// Adds an amount, with Pacemaker's rules for infinity.
     Add(i32),
-    /// It becomes this, whatever it was.
+    /// Replaces the score.
     Set(i32),
 }
 
 impl Change {
-    /// A score after the change.
+    /// The score after the change.
     pub fn applied_to(self, score: i32) -> i32 {
         match self {
             Self::Add(amount) => add_scores(score, amount),
@@ -177,6 +182,7 @@ impl Change {
         }
     }
 
+    /// The change that turns `before` into `after`, as an addition if possible.
     fn between(before: i32, after: i32) -> Self {
         let amount = match after {
             after if after <= -INFINITY => -INFINITY,
@@ -187,57 +193,57 @@ impl Change {
     }
 }
 
-/// An entry: a change of a resource's score on a node.
+/// One recorded change of a resource's score on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[deprecated = "later:Step=ScoreStep"]
 pub struct Step {
-    /// The node.
     pub node: NodeIdx,
-    /// The change.
     pub change: Change,
-    /// Why.
     pub cause: Arc<Cause>,
 }
 
-/// All entries of a resource, in order.
+/// The recorded score changes of one resource, oldest first.
 #[derive(Debug, Clone, Default)]
+#[deprecated = "later:Account=ScoreLog"]
 pub struct Account {
-    /// The entries.
     pub steps: Vec<Step>,
-    /// What they come to.
+    /// The score on each node that results from `steps`.
     scores: BTreeMap<NodeIdx, i32>,
 }
 
-/// What the entries of a resource were when its scores were told.
+/// A resource's scores and their recorded changes, at a moment when the scores were reported.
 #[derive(Debug, Clone)]
+#[deprecated = "later:Statement=ScoreSnapshot"]
 pub struct Statement {
-    /// The phase that told them, by the name that the reference has for it.
+    /// The upstream function that reports the scores, such as `pcmk__primitive_assign`.
     pub phase: &'static str,
-    /// The resource.
     pub rsc: RscIdx,
-    /// The entries.
     pub steps: Vec<Step>,
-    /// The scores.
     pub scores: Vec<(NodeIdx, i32)>,
 }
 
-/// See the module's header.
+/// The causes that are recorded during unpacking and planning.
 #[derive(Debug, Clone, Default)]
+#[deprecated = "later:Ledger=ReasonLedger"]
 pub struct Ledger {
+    /// The cause of the changes that are recorded next.
     cause: Arc<Cause>,
-    accounts: BTreeMap<RscIdx, Account>,
+    score_logs: BTreeMap<RscIdx, Account>,
     failures: BTreeMap<(RscIdx, NodeIdx), Arc<Cause>>,
-    /// What asked for a node to be fenced: the reason that is told, and where it is from.
+    /// The causes for which each node must be fenced.
     pub fencing: BTreeMap<NodeIdx, Vec<Arc<Cause>>>,
-    /// What keeps a resource from all nodes without changing its scores.
+    /// The causes that keep a resource from running anywhere without changing its scores.
+    #[deprecated = "later:refusals=blockers"]
     pub refusals: BTreeMap<RscIdx, Vec<Arc<Cause>>>,
-    /// The scores that were told.
+    /// The snapshots of all reported scores, in order.
+    #[deprecated = "later:statements=snapshots"]
     pub statements: Vec<Statement>,
 }
 
 impl Ledger {
-    /// The entries of a resource.
+    #[deprecated = "later:account=score_log"]
     pub fn account(&self, rsc: RscIdx) -> Option<&Account> {
-        self.accounts.get(&rsc)
+        self.score_logs.get(&rsc)
     }
 
     /// Why a resource counts as failed on a node.
@@ -253,13 +259,16 @@ impl Ledger {
 }
 
 impl Cluster {
-    /// Keeps the reasons of what is read and decided from now on.
+    /// Starts to record causes.
+    #[deprecated = "later:keep_reasons=record_reasons"]
     pub fn keep_reasons(&mut self) {
         self.reasons = Some(Box::default());
     }
 
-    /// Says what the changes are for that follow.
+    /// Sets the cause of the changes that are recorded next. `cause` is called only if there is a
+    /// ledger.
     #[inline]
+    #[deprecated = "later:because=set_cause"]
     pub fn because(&mut self, cause: impl FnOnce(&Self) -> Cause) {
         if self.reasons.is_some() {
             let cause = Arc::new(cause(self));
@@ -269,25 +278,29 @@ impl Cluster {
         }
     }
 
-    /// Enters that something was added to a resource's score on a node.
+    /// Records that `amount` has been added to a resource's score on a node.
     #[inline]
+    #[deprecated = "later:entered=record_score_added"]
     pub fn entered(&mut self, rsc: RscIdx, node: NodeIdx, amount: i32) {
         if self.reasons.is_some() {
-            self.enter(rsc, node, Some(amount));
+            self.record_score(rsc, node, Some(amount));
         }
     }
 
-    /// Enters all changes of a resource's scores that are not entered yet.
+    /// Records every change of a resource's scores that is not recorded yet, with the current
+    /// cause.
     #[inline]
+    #[deprecated = "later:settle=record_score_changes"]
     pub fn settle(&mut self, rsc: RscIdx) {
         if self.reasons.is_some() {
             for node in self[rsc].allowed.nodes() {
-                self.enter(rsc, node, None);
+                self.record_score(rsc, node, None);
             }
         }
     }
 
-    /// As [`Cluster::settle`], for all that is in a resource too.
+    /// As [`Cluster::record_score_changes`], including the resource's descendants.
+    #[deprecated = "later:settle_tree=record_score_changes_recursive"]
     pub fn settle_tree(&mut self, rsc: RscIdx) {
         if self.reasons.is_some() {
             self.settle(rsc);
@@ -297,51 +310,55 @@ impl Cluster {
         }
     }
 
-    fn enter(&mut self, rsc: RscIdx, node: NodeIdx, amount: Option<i32>) {
-        let Some(now) = self[rsc].allowed.get(node).map(|entry| entry.score) else { return };
+    /// Records the addition of `amount`, if one is given, and then any remaining difference from
+    /// the actual score.
+    fn record_score(&mut self, rsc: RscIdx, node: NodeIdx, amount: Option<i32>) {
+        let Some(actual) = self[rsc].allowed.get(node).map(|entry| entry.score) else { return };
         let Some(ledger) = &self.reasons else { return };
-        let account = ledger.accounts.get(&rsc);
-        let known = account.and_then(|account| account.scores.get(&node).copied());
-        if amount.is_none() && known == Some(now) {
+        let log = ledger.score_logs.get(&rsc);
+        let recorded = log.and_then(|log| log.scores.get(&node).copied());
+        if amount.is_none() && recorded == Some(actual) {
             return;
         }
         let base = self[node].score;
-        let own = (known.is_none() && base != 0).then(|| {
+        let base_cause = (recorded.is_none() && base != 0).then(|| {
             let text = format!("the base score of node {}", self[node].name);
             Arc::new(Cause::new("node", text).at(self, node))
         });
         let Some(ledger) = &mut self.reasons else { return };
         let cause = Arc::clone(&ledger.cause);
-        let account = ledger.accounts.entry(rsc).or_default();
-        let mut score = known.unwrap_or(0);
+        let log = ledger.score_logs.entry(rsc).or_default();
+        let mut score = recorded.unwrap_or(0);
         let mut step = |change: Change, cause: &Arc<Cause>| {
-            account.steps.push(Step { node, change, cause: Arc::clone(cause) });
+            log.steps.push(Step { node, change, cause: Arc::clone(cause) });
             change
         };
-        if let (Some(own), Some(_)) = (own.as_ref(), amount) {
-            // A node that was not considered comes with its own score.
-            score = step(Change::Add(base), own).applied_to(score);
+        if let (Some(base_cause), Some(_)) = (base_cause.as_ref(), amount) {
+            // A newly allowed node starts with its base score.
+            score = step(Change::Add(base), base_cause).applied_to(score);
         }
         if let Some(amount) = amount {
             score = step(Change::Add(amount), &cause).applied_to(score);
         }
-        if score != now {
-            let its_own = own.as_ref().filter(|_| amount.is_none() && now == base);
-            step(Change::between(score, now), its_own.unwrap_or(&cause));
+        if score != actual {
+            let only_base = base_cause.as_ref().filter(|_| amount.is_none() && actual == base);
+            step(Change::between(score, actual), only_base.unwrap_or(&cause));
         }
-        account.scores.insert(node, now);
+        log.scores.insert(node, actual);
     }
 
-    /// How many entries a resource has, to go back to.
+    /// The length of a resource's score log, for [`Cluster::rollback_score_log`].
+    #[deprecated = "later:mark=score_checkpoint"]
     pub fn mark(&self, rsc: RscIdx) -> usize {
-        let account = self.reasons.as_ref().and_then(|ledger| ledger.accounts.get(&rsc));
+        let account = self.reasons.as_ref().and_then(|ledger| ledger.score_logs.get(&rsc));
         account.map_or(0, |account| account.steps.len())
     }
 
-    /// The scores of a resource are again what they were at a mark.
+    /// Discards the records after a checkpoint. The caller has already restored the scores.
+    #[deprecated = "later:take_back=rollback_score_log"]
     pub fn take_back(&mut self, rsc: RscIdx, mark: usize) {
         let Some(ledger) = &mut self.reasons else { return };
-        let Some(account) = ledger.accounts.get_mut(&rsc) else { return };
+        let Some(account) = ledger.score_logs.get_mut(&rsc) else { return };
         account.steps.truncate(mark);
         for score in account.scores.values_mut() {
             *score = 0;
@@ -354,7 +371,8 @@ impl Cluster {
         self.settle(rsc);
     }
 
-    /// The entries come to what is told of a resource now.
+    /// Takes a snapshot of a resource's scores, which are being reported, and of their causes.
+    #[deprecated = "later:state_scores=snapshot_scores"]
     pub fn state_scores(&mut self, rsc: RscIdx, phase: &'static str) {
         if self.reasons.is_none() {
             return;
@@ -363,12 +381,13 @@ impl Cluster {
         self.settle(rsc);
         let scores = self[rsc].allowed.iter().map(|(node, entry)| (node, entry.score)).collect();
         if let Some(ledger) = &mut self.reasons {
-            let account = ledger.accounts.get(&rsc).cloned().unwrap_or_default();
+            let account = ledger.score_logs.get(&rsc).cloned().unwrap_or_default();
             ledger.statements.push(Statement { phase, rsc, steps: account.steps, scores });
         }
     }
 
-    /// The cause that was said last keeps a resource from running anywhere.
+    /// Records that the current cause keeps a resource from running anywhere.
+    #[deprecated = "later:refuse=record_blocker"]
     pub fn refuse(&mut self, rsc: RscIdx) {
         if let Some(ledger) = &mut self.reasons {
             let cause = Arc::clone(&ledger.cause);
@@ -376,7 +395,8 @@ impl Cluster {
         }
     }
 
-    /// The cause that was said last is a failure of a resource on a node.
+    /// Records the current cause as a failure of a resource on a node.
+    #[deprecated = "later:failed_because=record_failure_cause"]
     pub fn failed_because(&mut self, rsc: RscIdx, node: NodeIdx) {
         if let Some(ledger) = &mut self.reasons {
             let cause = Arc::clone(&ledger.cause);
@@ -386,12 +406,17 @@ impl Cluster {
 
     /// Records why a node is to be fenced. The cause cites the node, and the failures and the
     /// history of the resource `about`, or of any resource on the node if none is given.
-    pub(crate) fn fenced_because(&mut self, node: NodeIdx, about: Option<RscIdx>, reason: &str) {
+    pub(crate) fn record_fencing_cause(
+        &mut self,
+        node: NodeIdx,
+        about: Option<RscIdx>,
+        reason: &str,
+    ) {
         if self.reasons.is_none() {
             return;
         }
         let name = Arc::clone(&self[node].name);
-        let place = Cause::new("", "").at(self, node);
+        let node_origin = Cause::new("", "").at(self, node);
         let running: Vec<RscIdx> =
             about.map_or_else(|| self[node].running.clone(), |rsc| vec![rsc]);
         let history = running.iter().find_map(|rsc| {
@@ -415,13 +440,13 @@ impl Cluster {
         if let Some(entry) = history {
             cause = cause.done(&name, &entry);
         }
-        cause = cause.after(Some(&place));
+        cause = cause.after(Some(&node_origin));
         // The remedies of unrelated failures on the node do not apply to the fencing.
         cause.remedy = cause.remedy.take().filter(|_| failed.is_some());
         ledger.fencing.entry(node).or_default().push(Arc::new(cause));
     }
 
-    /// The id of the last entry that a node's history has of a resource.
+    /// The ID of the last entry in a resource's history on a node.
     pub fn last_entry(&self, node: &str, rsc: &str) -> Option<Arc<str>> {
         let states = self.histories.states.iter();
         let mut of_node = states.filter(|state| {
@@ -464,7 +489,7 @@ impl Cluster {
         format!("`crm_resource --cleanup -r {}`", self[rsc].def.id)
     }
 
-    /// The cause that an entry of the history is.
+    /// Describes the result of a history entry as a cause, with a remedy.
     pub fn cause_of_entry(&self, entry: EntryId, rsc: RscIdx, node: NodeIdx) -> Cause {
         self.cause_of_result(&self.histories[entry], rsc, node)
     }
@@ -486,7 +511,7 @@ impl Cluster {
         if let Some(why) = entry.exit_reason().filter(|why| !why.is_empty()) {
             text.push_str(&format!(" ({why})"));
         }
-        let remedy = format!("{}, then run {}.", repair(entry), self.cleanup_command(rsc));
+        let remedy = format!("{}, then run {}.", repair_advice(entry), self.cleanup_command(rsc));
         Cause::new("history", text).done(node, entry.id().unwrap_or_default()).with_remedy(remedy)
     }
 }
@@ -507,7 +532,7 @@ fn result_text(entry: &Entry) -> String {
 }
 
 /// What to do about a failed operation before cleaning it up.
-fn repair(entry: &Entry) -> &'static str {
+fn repair_advice(entry: &Entry) -> &'static str {
     match (entry.status, entry.rc) {
         (Some(ExecStatus::Timeout), _) => {
             "Find out why the operation was slow, or raise its timeout"

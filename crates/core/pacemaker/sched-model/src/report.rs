@@ -1,45 +1,45 @@
-//! What is wrong with a configuration, and what is worth telling of a cluster.
+//! Collects the configuration problems and log messages of unpacking and planning, in order.
 //!
-//! Reading a CIB and planning over it collect reports in the order in which they are
-//! found. Texts are the reference's, since tools and people look for them; each also
-//! names the place of the reference that says it, which its tools print before the text.
+//! The texts are upstream's, because tools and administrators search for them. Each report also
+//! names the upstream function that logs it, which upstream's tools print before the text.
 //!
 //! Source: the log lines of `lib/pengine`, `lib/pacemaker` and `lib/common` of
 //! Pacemaker 2.1.9, those of Debian's 2.1.5 as observed.
 
 use std::cell::{Cell, RefCell};
 
-/// A document of nothing but mistakes is told of this many.
-const MOST: usize = 20_000;
+/// The maximum number of reports, not counting info-level ones.
+const MAX_REPORTS: usize = 20_000;
 
-/// The most info-level reports. They have their own limit so that they never displace an
-/// error.
-const MOST_INFO: usize = 20_000;
+/// The maximum number of info-level reports. They have their own limit so that they never displace
+/// an error.
+const MAX_INFO_REPORTS: usize = 20_000;
 
-/// What kind of thing is reported.
+/// The severity of a report, and whether it affects the result of the calculation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[deprecated = "later:Kind=ReportKind"]
 pub enum Kind {
-    /// Something in the configuration does not count.
+    /// Part of the configuration is ignored.
     ConfigError,
-    /// Something in the configuration counts otherwise than written, or will not for
-    /// ever.
+    /// Part of the configuration is reinterpreted or deprecated.
     ConfigWarning,
-    /// Something in the cluster is wrong.
+    /// An error in the cluster's state, which marks the calculation as having errors.
     Error,
-    /// Something in the cluster needs attention.
+    /// A warning about the cluster's state, which marks the calculation as having warnings.
     Warning,
-    /// Something that is wrong as far as logs are concerned.
+    /// An error that is logged but does not mark the calculation.
+    #[deprecated = "later:Complaint=LogOnlyError"]
     Complaint,
-    /// Something that needs attention as far as logs are concerned.
+    /// A warning that is logged but does not mark the calculation.
+    #[deprecated = "later:Remark=LogOnlyWarning"]
     Remark,
-    /// A fact.
     Notice,
     /// A state or a step of the calculation, for the detail log.
     Info,
 }
 
 impl Kind {
-    /// The word for its severity, as logs have it.
+    /// The name of the log level.
     pub fn severity(self) -> &'static str {
         match self {
             Self::ConfigError | Self::Error | Self::Complaint => "error",
@@ -50,31 +50,25 @@ impl Kind {
     }
 }
 
-/// One report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
-    /// Its kind.
     pub kind: Kind,
-    /// The function of the reference that says it.
+    /// The upstream function that logs this message.
+    #[deprecated = "later:place=function"]
     pub place: &'static str,
-    /// What it says.
     pub text: String,
     /// Whether this is about deprecated or invalid input with which the cluster still works.
     /// `crm_verify` prints such a report as a warning and does not fail [SCHED-11].
     pub tolerated: bool,
 }
 
-macro_rules! once {
-    ($($(#[$doc:meta])* $name:ident),+ $(,)?) => {
-        /// Warnings about what will not be supported for ever: each is told once in the
-        /// life of a program.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum Once { $($(#[$doc])* $name),+ }
-    };
-}
-
-once! {
-    /// Unseen nodes are not fenced; the only one that is no complaint about the configuration.
+/// Warnings that a process logs only once, as upstream's `pcmk__warn_once` does. Most
+/// announce a deprecation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[deprecated = "later:Once=WarnOnce"]
+pub enum Once {
+    /// Unseen nodes are not fenced. This is the only one that is not a configuration warning.
+    #[deprecated = "later:Blind=UnseenNodesNotFenced"]
     Blind,
     /// `restart-type`.
     RestartType,
@@ -84,7 +78,7 @@ once! {
     Poweroff,
     /// `require-all`.
     RequireAll,
-    /// A score in an order.
+    /// `score` in an order constraint.
     OrderScore,
     /// A negative `migration-threshold`.
     NegativeThreshold,
@@ -92,33 +86,33 @@ once! {
     RemoveAfterStop,
     /// Nodes of the type `ping`.
     PingNode,
-    /// Instances in an order.
+    /// Instance numbers in an order constraint.
     OrderInstance,
-    /// Instances in a colocation or a ticket.
+    /// Instance numbers in a colocation or ticket constraint.
     ColocationInstance,
-    /// Unordered groups.
+    /// A group with `ordered=false`.
     GroupOrder,
-    /// Groups that are not colocated.
+    /// A group with `collocated=false`.
     GroupColocation,
-    /// Upstart.
+    /// The agent class `upstart`.
     Upstart,
-    /// Nagios.
+    /// The agent class `nagios`.
     Nagios,
-    /// `ordering` in a set of a colocation.
+    /// `ordering` in a colocation's resource set.
     SetOrdering,
     /// `resource-discovery-enabled`.
     DiscoveryEnabled,
-    /// Containers by rkt.
+    /// A bundle of rkt containers.
     Rkt,
-    /// Several rules in a location.
+    /// Several rules in a location constraint.
     LocationRules,
-    /// Rules over node attributes in operations.
+    /// Node attribute expressions in `op` or `op_defaults`.
     OperationRules,
-    /// Parameters in the defaults of resources.
+    /// Instance attributes in `rsc_defaults`.
     InstanceDefaults,
-    /// Several rules at the top.
+    /// Several top-level rules.
     MultipleRules,
-    /// Elements `master`.
+    /// The `master` element.
     MasterElement,
     /// `master-max`.
     MasterMax,
@@ -132,21 +126,22 @@ once! {
     SlaveRole,
 }
 
-/// Reports, in the order found.
+/// The collected reports, in order. Adding one needs only a shared reference.
 #[derive(Debug, Clone, Default)]
 pub struct Reports {
     list: RefCell<Vec<Report>>,
-    said: Cell<u32>,
+    warned_once: Cell<u32>,
     wants_info: bool,
     /// How many entries of `list` are only for the log of the daemon.
-    infos: Cell<usize>,
+    info_count: Cell<usize>,
 }
 
 impl Reports {
-    /// None so far, where some of the warnings have been told by an earlier life of the
-    /// same program: bits by the numbers of [`Once`], as [`Reports::said`] gives them.
-    pub fn after(said: u32) -> Self {
-        Self { said: Cell::new(said), ..Self::default() }
+    /// An empty collection that suppresses the one-time warnings of earlier calculations.
+    /// `warned_once` comes from [`Reports::warned_once`].
+    #[deprecated = "later:after=with_warned_once"]
+    pub fn after(warned_once: u32) -> Self {
+        Self { warned_once: Cell::new(warned_once), ..Self::default() }
     }
 
     /// Chooses whether info-level reports are collected. By default they are not.
@@ -158,126 +153,136 @@ impl Reports {
     /// Whether another info-level report would be kept.
     #[inline]
     pub fn wants_info(&self) -> bool {
-        self.wants_info && self.infos.get() <= MOST_INFO
+        self.wants_info && self.info_count.get() <= MAX_INFO_REPORTS
     }
 
-    /// Which of the warnings that are told once have been.
+    /// The one-time warnings that have been issued, with one bit for each [`WarnOnce`] variant.
+    #[deprecated = "later:said=warned_once"]
     pub fn said(&self) -> u32 {
-        self.said.get()
+        self.warned_once.get()
     }
 
-    /// All that was found so far.
     pub fn list(&self) -> Vec<Report> {
         self.list.borrow().clone()
     }
 
-    /// How many there are.
     pub fn count(&self) -> usize {
         self.list.borrow().len()
     }
 
-    /// Whether there is one of this kind.
+    #[deprecated = "later:have=has_kind"]
     pub fn have(&self, kind: Kind) -> bool {
         self.list.borrow().iter().any(|report| report.kind == kind)
     }
 
-    /// Something in the configuration does not count.
-    pub fn config_error(&self, place: &'static str, text: impl Into<String>) {
-        self.add(Kind::ConfigError, place, text.into());
+    pub fn config_error(&self, function: &'static str, text: impl Into<String>) {
+        self.add(Kind::ConfigError, function, text.into());
     }
 
-    /// Something in the configuration counts otherwise than written.
-    pub fn config_warning(&self, place: &'static str, text: impl Into<String>) {
-        self.add(Kind::ConfigWarning, place, text.into());
+    pub fn config_warning(&self, function: &'static str, text: impl Into<String>) {
+        self.add(Kind::ConfigWarning, function, text.into());
     }
 
-    /// Something in the cluster is wrong.
-    pub fn error(&self, place: &'static str, text: impl Into<String>) {
-        self.add(Kind::Error, place, text.into());
+    pub fn error(&self, function: &'static str, text: impl Into<String>) {
+        self.add(Kind::Error, function, text.into());
     }
 
-    /// Something in the cluster needs attention.
-    pub fn warning(&self, place: &'static str, text: impl Into<String>) {
-        self.add(Kind::Warning, place, text.into());
+    pub fn warning(&self, function: &'static str, text: impl Into<String>) {
+        self.add(Kind::Warning, function, text.into());
     }
 
-    /// An error that is only logged.
-    pub fn complaint(&self, place: &'static str, text: impl Into<String>) {
-        self.add(Kind::Complaint, place, text.into());
+    #[deprecated = "later:complaint=log_only_error"]
+    pub fn complaint(&self, function: &'static str, text: impl Into<String>) {
+        self.add(Kind::Complaint, function, text.into());
     }
 
-    /// A warning that is only logged.
-    pub fn remark(&self, place: &'static str, text: impl Into<String>) {
-        self.add(Kind::Remark, place, text.into());
+    #[deprecated = "later:remark=log_only_warning"]
+    pub fn remark(&self, function: &'static str, text: impl Into<String>) {
+        self.add(Kind::Remark, function, text.into());
     }
 
-    /// A fact.
-    pub fn notice(&self, place: &'static str, text: impl Into<String>) {
-        self.add(Kind::Notice, place, text.into());
+    pub fn notice(&self, function: &'static str, text: impl Into<String>) {
+        self.add(Kind::Notice, function, text.into());
     }
 
     /// A line for the detail log. `text` is called only if the line is kept.
     #[inline]
-    pub fn info(&self, place: &'static str, text: impl FnOnce() -> String) {
-        self.for_log(Kind::Info, place, text);
+    pub fn info(&self, function: &'static str, text: impl FnOnce() -> String) {
+        self.add_for_daemon(Kind::Info, function, text);
     }
 
     /// A notice that only the scheduler daemon logs. It counts against the limit of info lines.
     #[inline]
-    pub fn log_notice(&self, place: &'static str, text: impl FnOnce() -> String) {
-        self.for_log(Kind::Notice, place, text);
+    #[deprecated = "later:log_notice=daemon_notice"]
+    pub fn log_notice(&self, function: &'static str, text: impl FnOnce() -> String) {
+        self.add_for_daemon(Kind::Notice, function, text);
     }
 
     /// An error that only the scheduler daemon logs. It counts against the limit of info lines.
     #[inline]
-    pub fn log_error(&self, place: &'static str, text: impl FnOnce() -> String) {
-        self.for_log(Kind::Complaint, place, text);
+    #[deprecated = "later:log_error=daemon_error"]
+    pub fn log_error(&self, function: &'static str, text: impl FnOnce() -> String) {
+        self.add_for_daemon(Kind::Complaint, function, text);
     }
 
     #[inline]
-    fn for_log(&self, kind: Kind, place: &'static str, text: impl FnOnce() -> String) {
+    fn add_for_daemon(&self, kind: Kind, function: &'static str, text: impl FnOnce() -> String) {
         if !self.wants_info() {
             return;
         }
-        let text = if self.infos.replace(self.infos.get() + 1) < MOST_INFO {
+        let text = if self.info_count.replace(self.info_count.get() + 1) < MAX_INFO_REPORTS {
             text()
         } else {
-            format!("Omitting further info messages for this transition (limit: {MOST_INFO})")
+            format!(
+                "Omitting further info messages for this transition (limit: {MAX_INFO_REPORTS})"
+            )
         };
-        self.list.borrow_mut().push(Report { kind, place, text, tolerated: false });
+        self.list.borrow_mut().push(Report { kind, place: function, text, tolerated: false });
     }
 
     /// A configuration error that does not make `crm_verify` fail.
-    pub fn tolerated_error(&self, place: &'static str, text: impl Into<String>) {
-        self.push(Report { kind: Kind::ConfigError, place, text: text.into(), tolerated: true });
+    pub fn tolerated_error(&self, function: &'static str, text: impl Into<String>) {
+        self.push(Report {
+            kind: Kind::ConfigError,
+            place: function,
+            text: text.into(),
+            tolerated: true,
+        });
     }
 
     /// A configuration warning that does not make `crm_verify` fail.
-    pub fn tolerated_warning(&self, place: &'static str, text: impl Into<String>) {
-        self.push(Report { kind: Kind::ConfigWarning, place, text: text.into(), tolerated: true });
+    pub fn tolerated_warning(&self, function: &'static str, text: impl Into<String>) {
+        self.push(Report {
+            kind: Kind::ConfigWarning,
+            place: function,
+            text: text.into(),
+            tolerated: true,
+        });
     }
 
     /// A warning about an invalid value that upstream accepts silently. It is logged, but it
     /// changes neither the reply to the controller nor the series of the saved input.
-    pub fn invalid_value(&self, place: &'static str, text: String) {
-        self.push(Report { kind: Kind::Remark, place, text, tolerated: true });
+    pub fn invalid_value(&self, function: &'static str, text: String) {
+        self.push(Report { kind: Kind::Remark, place: function, text, tolerated: true });
     }
 
-    /// A warning that is told once.
-    pub fn once(&self, once: Once, place: &'static str, text: impl FnOnce() -> String) {
+    /// Adds a warning unless this process has already issued it.
+    #[deprecated = "later:once=warn_once"]
+    pub fn once(&self, once: Once, function: &'static str, text: impl FnOnce() -> String) {
         let bit = 1_u32 << (once as u32);
-        if self.said.get() & bit == 0 {
-            self.said.set(self.said.get() | bit);
+        if self.warned_once.get() & bit == 0 {
+            self.warned_once.set(self.warned_once.get() | bit);
             match once {
-                Once::Blind => self.remark(place, text()),
-                Once::NegativeThreshold => self.config_warning(place, text()),
+                Once::Blind => self.remark(function, text()),
+                Once::NegativeThreshold => self.config_warning(function, text()),
                 // All others announce a deprecation.
-                _ => self.tolerated_warning(place, text()),
+                _ => self.tolerated_warning(function, text()),
             }
         }
     }
 
-    /// Names of the schema that will not be supported for ever.
+    /// Warns if `validate-with` is missing or names a deprecated schema.
+    #[deprecated = "later:deprecated_schema=warn_if_schema_deprecated"]
     pub fn deprecated_schema(&self, name: Option<&str>) {
         let is = |other: &str| name.is_some_and(|name| name.eq_ignore_ascii_case(other));
         if name.is_none() || is("pacemaker-next") || is("none") {
@@ -293,7 +298,8 @@ impl Reports {
         }
     }
 
-    /// What rules complain of.
+    /// Adds the problems that the evaluation of a rule has found.
+    #[deprecated = "later:of_rules=add_rule_findings"]
     pub fn of_rules(&self, findings: &rules::Findings) {
         const MULTIPLE: &str = "Support for multiple top-level rules";
         for complaint in &findings.complaints {
@@ -312,16 +318,24 @@ impl Reports {
         }
     }
 
-    fn add(&self, kind: Kind, place: &'static str, text: String) {
-        self.push(Report { kind, place, text, tolerated: false });
+    fn add(&self, kind: Kind, function: &'static str, text: String) {
+        self.push(Report { kind, place: function, text, tolerated: false });
     }
 
     fn push(&self, report: Report) {
         let mut list = self.list.borrow_mut();
-        if list.len() - self.infos.get() < MOST {
+        if list.len() - self.info_count.get() < MAX_REPORTS {
             list.push(report);
         }
     }
+}
+
+/// The warning about a meta-attribute that has the deprecated value `default`.
+pub(crate) fn explicit_default_warning(name: &str) -> String {
+    format!(
+        "Support for setting {name} to the explicit value 'default' is deprecated and will be \
+         removed in a future release (just leave it unset)"
+    )
 }
 
 #[cfg(test)]
@@ -345,17 +359,20 @@ mod tests {
     fn info_lines_are_optional_and_never_displace_errors() {
         Reports::default().info("here", || unreachable!("the text is not needed"));
         let reports = Reports::default().with_info(true);
-        (0..2 * MOST_INFO).for_each(|_| reports.info("here", String::new));
+        (0..2 * MAX_INFO_REPORTS).for_each(|_| reports.info("here", String::new));
         reports.error("here", "x");
         let list = reports.list();
-        assert!(list[MOST_INFO].text.contains("limit: 20000"));
-        assert_eq!((list.len(), list[MOST_INFO + 1].kind), (MOST_INFO + 2, Kind::Error));
+        assert!(list[MAX_INFO_REPORTS].text.contains("limit: 20000"));
+        assert_eq!(
+            (list.len(), list[MAX_INFO_REPORTS + 1].kind),
+            (MAX_INFO_REPORTS + 2, Kind::Error)
+        );
     }
 
     #[test]
     fn there_is_an_end_to_complaints() {
         let reports = Reports::default();
-        (0..2 * MOST).for_each(|_| reports.error("here", "x"));
-        assert_eq!(reports.list().len(), MOST);
+        (0..2 * MAX_REPORTS).for_each(|_| reports.error("here", "x"));
+        assert_eq!(reports.list().len(), MAX_REPORTS);
     }
 }

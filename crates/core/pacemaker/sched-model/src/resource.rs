@@ -1,4 +1,4 @@
-//! Resources: each configured one, each instance, each one inside.
+//! The scheduler's view of a resource: a primitive, group, clone, clone instance or bundle.
 
 use std::sync::Arc;
 
@@ -14,173 +14,174 @@ use crate::node::Capacity;
 use crate::node_table::{NodeSet, NodeTable};
 use crate::role::{MultiplyActive, Role};
 
-/// What only groups have.
 #[derive(Debug, Clone, Copy, Default)]
+#[deprecated = "later:Group=GroupData"]
 pub struct Group {
-    /// Members start one after the other.
+    /// Whether each member starts after the previous one.
     pub ordered: bool,
-    /// Members run on one node.
+    /// Whether all members run on the same node.
     pub colocated: bool,
 }
 
-/// What only clones have.
 #[derive(Debug, Clone, Copy, Default)]
+#[deprecated = "later:CloneOf=CloneData"]
 pub struct CloneOf {
-    /// How many instances at most.
+    /// `clone-max`.
     pub max: i32,
-    /// How many on a node.
+    /// `clone-node-max`.
     pub node_max: i32,
-    /// How many promoted.
     pub promoted_max: i32,
-    /// How many promoted on a node.
     pub promoted_node_max: i32,
-    /// How many there are, those that nobody configured included.
+    /// The number of instances, including orphans beyond `clone-max`.
     pub total: i32,
-    /// Instances start one after the other.
+    /// Whether each instance starts after the previous one.
     pub ordered: bool,
-    /// Promotion scores are in the node scores.
+    /// Whether the promotion scores have been added to the node scores.
     pub promotion_added: bool,
-    /// Colocations are in the promotion scores.
+    /// Whether colocations have been applied to the promotion priorities.
     pub promotion_constrained: bool,
 }
 
 /// A replica of a bundle.
 #[derive(Debug, Clone)]
 pub struct Replica {
-    /// Its number.
+    /// The replica's number, from 0.
     pub offset: usize,
-    /// Its address.
     pub ip_address: Option<String>,
-    /// The node that the container is.
+    /// The bundle node that the container provides.
     pub node: Option<NodeIdx>,
-    /// The resource of the address.
+    /// The `IPaddr2` resource.
     pub ip: Option<RscIdx>,
-    /// The instance of the primitive inside.
+    /// The instance of the bundled primitive.
     pub child: Option<RscIdx>,
-    /// The container.
+    /// The container resource.
     pub container: RscIdx,
-    /// The connection to it.
+    /// The remote connection to the container.
     pub remote: Option<RscIdx>,
 }
 
-/// What only bundles have.
 #[derive(Debug, Clone)]
+#[deprecated = "later:Bundle=BundleData"]
 pub struct Bundle {
-    /// As configured.
+    #[deprecated = "later:configured=config"]
     pub configured: Arc<Configured>,
-    /// How many replicas may be on a node.
+    /// `replicas-per-host`.
     pub per_host: i32,
-    /// The clone of the primitive inside.
+    /// The implicit clone of the bundled primitive.
     pub child: Option<RscIdx>,
-    /// The replicas.
     pub replicas: Vec<Replica>,
 }
 
-/// What only resources of one kind have.
+/// The data that is specific to the kind of a resource.
 #[derive(Debug, Clone)]
+#[deprecated = "later:Variant=VariantData"]
 pub enum Variant {
-    /// Nothing.
     Primitive,
-    /// Of a group.
     Group(Group),
-    /// Of a clone.
     Clone(CloneOf),
-    /// Of a bundle.
     Bundle(Bundle),
 }
 
-/// An operation: task, interval in milliseconds, and its place among those configured.
+/// Identifies an operation in a cache: its task, its interval in milliseconds, and its index among
+/// the configured operations.
+#[deprecated = "later:OpPlace=OpCacheKey"]
 pub type OpPlace = (Task, u32, Option<usize>);
 
-/// A resource: what is configured, what its history says, what is decided about it.
+/// A resource's configuration, its state according to the history, and the scheduler's decisions
+/// for it.
 #[derive(Debug, Clone)]
 pub struct Resource {
-    /// Its id, with the instance's number.
+    /// The ID, including the instance number of a clone instance (`web:0`).
     pub id: Arc<str>,
-    /// As configured.
     pub def: Arc<Definition>,
-    /// The first that was made of the same definition: what follows from that alone is
-    /// worked out once and kept there.
+    /// The first resource with the same definition. It holds the caches that all instances of a
+    /// clone share.
+    #[deprecated = "later:kin=first_instance"]
     pub kin: RscIdx,
-    /// What it is in.
     pub parent: Option<RscIdx>,
-    /// What is in it, in the order of the moment.
+    /// Group members, clone instances or the parts of a bundle. The scheduler may reorder them.
     pub children: Vec<RscIdx>,
-    /// What only its kind has.
     pub variant: Variant,
-    /// Flags.
     pub flags: RscFlags,
-    /// Meta-attributes.
     pub meta: Attrs,
-    /// Parameters that were asked for: of no node, and of nodes.
+    /// A cache of the parameters, by the node for which their rules were evaluated.
     pub params: Vec<(Option<NodeIdx>, Arc<Attrs>)>,
-    /// Meta-attributes of operations that were asked for and are alike on all nodes.
+    /// A cache of the operations' meta-attributes, for those that are the same on all nodes.
     pub op_metas: Vec<(OpPlace, Arc<Attrs>)>,
-    /// What it needs of nodes' capacities.
+    /// The capacity that the resource consumes on its node.
     pub utilization: Capacity,
-    /// What it is doing.
+    /// The current role.
     pub role: Role,
-    /// What it should do.
+    /// The role after the transition.
     pub next_role: Role,
-    /// What happens when it is active more than once.
+    /// The meta-attribute `multiple-active`.
     pub multiply_active: MultiplyActive,
-    /// How gladly it stays.
+    /// The score that is added for the current node.
     pub stickiness: i32,
-    /// How important it is; of promotable instances, also how gladly it is promoted.
+    /// The meta-attribute `priority`. For a promotable instance it later holds the promotion
+    /// priority.
     pub priority: i32,
-    /// By which promotable instances are sorted.
+    /// The key by which promotable instances are sorted for promotion.
     pub sort_index: i32,
-    /// After so many failures it leaves a node.
+    /// The fail count at which the resource is banned from a node.
     pub migration_threshold: i32,
-    /// Failures are forgotten after so many seconds; 0 for never.
+    /// The seconds after which failures expire, or 0 if they never do.
     pub failure_timeout: i64,
-    /// An old option: restart with what is ordered optionally before it.
+    /// The deprecated `restart-type=restart`: optional orderings also restart the resource.
     pub restarts_with_optional: bool,
-    /// It is a connection to a remote node.
+    /// Whether the resource is the connection to a Pacemaker Remote node.
+    #[deprecated = "later:is_remote_node=is_remote_connection"]
     pub is_remote_node: bool,
-    /// A lost connection is tried again after so many milliseconds.
+    /// The `reconnect_interval` of a remote connection, or 0 if it has none.
     pub remote_reconnect_ms: u32,
-    /// It is looked for only where a constraint says so.
+    /// Whether the resource is probed only on nodes with `resource-discovery=exclusive`.
     pub exclusive_discovery: bool,
-    /// Where it may run.
+    /// The nodes on which the resource may run, with their scores.
     pub allowed: NodeTable,
-    /// Where its state is known.
+    /// The nodes on which the resource's state is known, so that it needs no probe.
     pub known_on: NodeSet,
-    /// Where it is active.
+    /// The nodes on which the resource is active.
     pub running_on: Vec<NodeIdx>,
-    /// What is being done.
+    /// The pending operation in the history, unless it is a probe.
     pub pending_task: Option<Task>,
-    /// Where it is being done.
+    /// The node of the pending operation.
     pub pending_node: Option<NodeIdx>,
-    /// The node that it is locked to.
+    /// The node to which a shutdown lock ties the resource.
     pub lock_node: Option<NodeIdx>,
-    /// When it was locked.
+    /// When the shutdown lock began, in seconds since the epoch.
     pub lock_time: i64,
-    /// From where it is being migrated.
+    /// The source of a partial migration, whose `migrate_to` has completed and whose `migrate_from`
+    /// has not.
     pub partial_source: Option<NodeIdx>,
-    /// To where it is being migrated.
+    /// The target of a partial migration.
     pub partial_target: Option<NodeIdx>,
-    /// Where a migration left it, the last first.
+    /// The sources of dangling migrations, newest first. The resource must still be stopped there.
+    #[deprecated = "later:dangling=dangling_migrations"]
     pub dangling: Vec<NodeIdx>,
-    /// The container that it is in.
+    /// The container or virtual machine resource in which this resource runs.
     pub container: Option<RscIdx>,
-    /// What is in it as a container.
+    /// The resources whose `container` is this resource.
     pub fillers: Vec<RscIdx>,
-    /// The name that its history has.
+    /// The ID in the history, if it differs from `id`, as that of an anonymous instance does.
     pub history_name: Option<Arc<str>>,
-    /// Its actions, in the order in which they were made.
+    /// The resource's actions, in order of creation.
     pub actions: Vec<ActionIdx>,
-    /// Where it was placed, and its score there.
+    /// The node to which the resource is assigned, and its score there.
     pub assigned: Option<(NodeIdx, i32)>,
 }
 
 impl Resource {
-    /// A resource of which nothing is known yet.
-    pub fn new(id: &str, def: Arc<Definition>, kin: RscIdx, parent: Option<RscIdx>) -> Self {
+    /// A stopped, unassigned resource without allowed nodes.
+    pub fn new(
+        id: &str,
+        def: Arc<Definition>,
+        first_instance: RscIdx,
+        parent: Option<RscIdx>,
+    ) -> Self {
         Self {
             id: id.into(),
             def,
-            kin,
+            kin: first_instance,
             parent,
             children: Vec::new(),
             variant: Variant::Primitive,
@@ -219,7 +220,6 @@ impl Resource {
         }
     }
 
-    /// Its kind.
     pub fn kind(&self) -> Kind {
         self.def.kind
     }
@@ -230,17 +230,14 @@ impl Resource {
         self.flags.has(flags)
     }
 
-    /// A meta-attribute.
     pub fn meta(&self, name: &str) -> Option<&str> {
         value(&self.meta, name)
     }
 
-    /// Where it was placed.
     pub fn assigned_node(&self) -> Option<NodeIdx> {
         self.assigned.map(|(node, _)| node)
     }
 
-    /// What it has as a clone.
     pub fn as_clone(&self) -> Option<&CloneOf> {
         match &self.variant {
             Variant::Clone(clone) => Some(clone),
@@ -248,7 +245,6 @@ impl Resource {
         }
     }
 
-    /// What it has as a bundle.
     pub fn as_bundle(&self) -> Option<&Bundle> {
         match &self.variant {
             Variant::Bundle(bundle) => Some(bundle),
@@ -256,7 +252,6 @@ impl Resource {
         }
     }
 
-    /// What it has as a group.
     pub fn as_group(&self) -> Option<&Group> {
         match &self.variant {
             Variant::Group(group) => Some(group),
@@ -264,7 +259,8 @@ impl Resource {
         }
     }
 
-    /// The id that is shown: instances that cannot be told apart have none of their own.
+    /// The ID for output. Instances of an anonymous clone are shown without their number.
+    #[deprecated = "later:shown_id=display_id"]
     pub fn shown_id(&self) -> &str {
         if self.is(RscFlags::UNIQUE) { &self.id } else { &self.def.id }
     }

@@ -1,23 +1,19 @@
-//! Roles of resources, and the other small vocabularies.
+//! Resource roles, the capabilities of agent classes, and the policies that options select.
 
-/// What a resource does on a node; the order is that of the reference.
+/// The role of a resource, in the order of upstream's `rsc_role_e`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
-    /// Nothing is known or wanted.
+    /// The current role is not known, or the next role is not decided.
     #[default]
     Unknown,
-    /// Not running.
     Stopped,
-    /// Running.
     Started,
-    /// Running, and could be promoted.
+    /// An active instance of a promotable clone that is not promoted.
     Unpromoted,
-    /// Promoted.
     Promoted,
 }
 
 impl Role {
-    /// Its name.
     pub fn text(self) -> &'static str {
         match self {
             Self::Unknown => "Unknown",
@@ -28,10 +24,10 @@ impl Role {
         }
     }
 
-    /// The role of a name, old names included; `Unknown` for all others.
+    /// Parses a role, including the legacy names `Master` and `Slave`. Anything else is `Unknown`.
     pub fn parse(name: Option<&str>) -> Self {
         let Some(name) = name else { return Self::Unknown };
-        let is = |word: &str| name.eq_ignore_ascii_case(word);
+        let is = |expected: &str| name.eq_ignore_ascii_case(expected);
         if is("Stopped") {
             Self::Stopped
         } else if is("Started") {
@@ -46,7 +42,7 @@ impl Role {
     }
 }
 
-/// Whether the reference would take a resource of this class for one with parameters of fencing.
+/// Whether resources of this class have the fencer's special parameters, such as `pcmk_host_list`.
 pub fn has_fence_params(class: &str) -> bool {
     class.eq_ignore_ascii_case("stonith")
 }
@@ -56,54 +52,53 @@ pub fn has_provider(class: &str) -> bool {
     class.eq_ignore_ascii_case("ocf")
 }
 
-/// Whether instances of agents of this class can be told apart.
+/// Whether resources of this class can be instances of a globally unique clone.
 pub fn can_be_unique(class: &str) -> bool {
     class.eq_ignore_ascii_case("ocf") || class.eq_ignore_ascii_case("stonith")
 }
 
-/// Where the state of a resource is looked for on a node.
+/// The `resource-discovery` mode of a resource on a node, which decides whether it is probed there.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Discovery {
-    /// Always.
     #[default]
     Always,
-    /// Never.
     Never,
-    /// Here and where it says so too, and nowhere else.
+    /// The resource is probed on the nodes that have this mode, and on no others.
     Exclusive,
 }
 
-/// What a failure leads to; the order is that of severity where it has one.
+/// The response to a failed operation. [`OnFail::severity`] orders the responses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum OnFail {
-    /// Nothing.
+    /// The failure is ignored.
     #[default]
     Ignore,
-    /// The resource is restarted, perhaps elsewhere.
+    /// The resource is restarted, possibly on another node.
     Restart,
-    /// It leaves the node.
+    /// The resource is banned from the node (`on-fail=migrate`).
     Ban,
-    /// Nothing is done with it any more.
+    /// The resource becomes unmanaged until the failure is cleared.
     Block,
-    /// It stays stopped.
+    /// The resource is stopped and stays stopped.
     Stop,
-    /// Its node goes to standby.
+    /// The node is put in standby.
     Standby,
-    /// Its node is fenced.
+    /// The node is fenced.
     Fence,
-    /// The container that it is in is restarted.
+    /// The resource's container is restarted.
     RestartContainer,
-    /// The remote node is fenced, or its connection recovered.
+    /// The remote node is fenced if possible, and its connection is recovered.
     ResetRemote,
-    /// It is demoted.
+    /// The resource is demoted but not stopped.
     Demote,
 }
 
 impl OnFail {
-    /// Where it stands among the responses: a failure only makes the response graver.
+    /// The rank of a response. Of several failures, the one with the highest rank is handled.
     ///
-    /// Source: the reference compares the later additions (demote, reset of a remote
-    /// node, restart of a container) to the older ones by where they would have been.
+    /// Source: upstream ranks `Demote`, `ResetRemote` and `RestartContainer` between the other
+    /// responses, although they come last in its enum.
+    #[deprecated = "later:gravity=severity"]
     pub fn gravity(self) -> u32 {
         match self {
             Self::Ignore => 0,
@@ -120,44 +115,44 @@ impl OnFail {
     }
 }
 
-/// What an action waits for.
+/// The cluster condition that an action requires before it can run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Requires {
-    /// Nothing.
     #[default]
     Nothing,
-    /// Quorum.
     Quorum,
-    /// Fencing of the unclean.
+    /// All unclean nodes have been fenced.
     Fencing,
 }
 
-/// What happens to a resource that is active more often than it should be.
+/// The meta-attribute `multiple-active`: the response to a resource that is active on several
+/// nodes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum MultiplyActive {
-    /// All is stopped and one is started.
+    /// `stop_start`: all instances are stopped, and then one is started.
     #[default]
     Restart,
-    /// All is stopped.
+    /// `stop_only`: all instances are stopped.
     Stop,
-    /// Nothing is done.
+    /// `block`: the resource becomes unmanaged.
     Block,
-    /// What is not where it should be is stopped.
+    /// `stop_unexpected`: all instances but the expected one are stopped.
     Unexpected,
 }
 
-/// What a partition without quorum does.
+/// The option `no-quorum-policy`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[deprecated = "later:NoQuorum=NoQuorumPolicy"]
 pub enum NoQuorum {
-    /// Stop all.
+    /// Stop all resources.
     #[default]
     Stop,
-    /// Start nothing more.
+    /// Keep active resources, but start and promote none.
     Freeze,
-    /// As if there were quorum.
+    /// Continue as if there were quorum.
     Ignore,
-    /// Fence itself.
+    /// Fence all nodes of the partition.
     Fence,
-    /// Demote what is promoted, and stop the rest.
+    /// Demote promotable resources, and stop all others.
     Demote,
 }

@@ -1,4 +1,4 @@
-//! Rules: when a set of attributes or a constraint applies.
+//! Evaluates CIB rules against the cluster model, using the `rules` crate.
 
 use std::cell::Cell;
 
@@ -10,21 +10,24 @@ use rules::{Findings, Match, Values};
 use crate::attributes::{Attrs, value};
 use crate::report::Reports;
 
-/// When a rule's answer changes next, in seconds since the epoch.
+/// The earliest time at which the result of an evaluated rule changes, in seconds since the epoch.
+#[deprecated = "later:Due=NextRuleChange"]
 pub type Due = Cell<Option<i64>>;
 
-/// What rules are evaluated against.
+/// The inputs of a rule's evaluation, and the destinations of its side effects.
 #[derive(Debug, Clone, Copy, Default)]
+#[deprecated = "later:Facts=RuleContext"]
 pub struct Facts<'a> {
-    /// Seconds since the epoch.
+    /// The time of the calculation, in seconds since the epoch.
     pub now: i64,
-    /// How far local time is east of UTC, in seconds.
+    /// The offset of local time east of UTC, in seconds.
     pub utc_offset_s: i32,
-    /// Where it is noted what is wrong with rules.
+    /// Receives the problems of invalid rules.
     pub reports: Option<&'a Reports>,
-    /// Where it is noted when an answer changes next.
+    /// Receives the time at which the result changes next.
+    #[deprecated = "later:due=next_change"]
     pub due: Option<&'a Due>,
-    /// Attributes of the node, where one is looked at.
+    /// The node's attributes, if the rule is evaluated for a node.
     pub node: Option<&'a Attrs>,
     /// Parameters of the resource.
     pub params: Option<&'a Attrs>,
@@ -34,40 +37,44 @@ pub struct Facts<'a> {
     pub agent: Option<(&'a str, Option<&'a str>, &'a str)>,
     /// Name and interval of the operation.
     pub op: Option<(&'a str, u32)>,
-    /// What a pattern of resources matched.
+    /// The submatches of `rsc-pattern`.
     pub matched: Option<Match<'a>>,
     /// The feature set whose behaviour applies.
     pub feature_set: FeatureSet,
 }
 
-/// Attributes as the rules ask for them.
-struct Known<'a>(&'a Attrs);
+/// Adapts [`Attrs`] to the lookup trait of the `rules` crate.
+struct AttrLookup<'a>(&'a Attrs);
 
-impl Values for Known<'_> {
+impl Values for AttrLookup<'_> {
     fn value(&self, name: &str) -> Option<&str> {
         value(self.0, name)
     }
 }
 
-/// Whether the rules in an element hold; one that holds suffices, and none is needed.
+/// Whether an element has no rules, or any of its rules is satisfied.
 pub fn applies(element: NodeRef<'_>, facts: &Facts<'_>) -> bool {
-    judged(facts, |facts, findings| rules::evaluate_all(element, facts, findings))
+    evaluate_with(facts, |facts, findings| rules::evaluate_all(element, facts, findings))
 }
 
-/// Whether a rule holds.
+/// Whether a rule is satisfied.
+#[deprecated = "later:holds=is_satisfied"]
 pub fn holds(rule: NodeRef<'_>, facts: &Facts<'_>) -> bool {
-    judged(facts, |facts, findings| rules::evaluate(rule, facts, findings))
+    evaluate_with(facts, |facts, findings| rules::evaluate(rule, facts, findings))
 }
 
-fn judged(facts: &Facts<'_>, judge: impl FnOnce(&rules::Facts<'_>, &mut Findings) -> bool) -> bool {
-    let [node, params, meta] = [facts.node, facts.params, facts.meta].map(|a| a.map(Known));
-    fn known<'k>(attrs: Option<&'k Known<'k>>) -> Option<&'k dyn Values> {
+fn evaluate_with(
+    facts: &Facts<'_>,
+    evaluate: impl FnOnce(&rules::Facts<'_>, &mut Findings) -> bool,
+) -> bool {
+    let [node, params, meta] = [facts.node, facts.params, facts.meta].map(|a| a.map(AttrLookup));
+    fn as_lookup<'k>(attrs: Option<&'k AttrLookup<'k>>) -> Option<&'k dyn Values> {
         attrs.map(|attrs| attrs as &dyn Values)
     }
-    let all = rules::Facts {
-        node: known(node.as_ref()),
-        parameters: known(params.as_ref()),
-        meta: known(meta.as_ref()),
+    let input = rules::Facts {
+        node: as_lookup(node.as_ref()),
+        parameters: as_lookup(params.as_ref()),
+        meta: as_lookup(meta.as_ref()),
         standard: facts.agent.map(|(class, ..)| class),
         provider: facts.agent.and_then(|(_, provider, _)| provider),
         agent: facts.agent.map(|(.., kind)| kind),
@@ -78,20 +85,21 @@ fn judged(facts: &Facts<'_>, judge: impl FnOnce(&rules::Facts<'_>, &mut Findings
         ..rules::Facts::at(Time::at(Here { epoch_s: facts.now, utc_offset_s: facts.utc_offset_s }))
     };
     let mut findings = Findings::default();
-    let holds = judge(&all, &mut findings);
+    let is_satisfied = evaluate(&input, &mut findings);
     if let Some(reports) = facts.reports {
         reports.of_rules(&findings);
     }
     if let (Some(due), Some(next)) = (facts.due, findings.next_change) {
         let next = next.epoch_s();
-        if next > facts.now && due.get().is_none_or(|known| known > next) {
+        if next > facts.now && due.get().is_none_or(|earliest| earliest > next) {
             due.set(Some(next));
         }
     }
-    holds
+    is_satisfied
 }
 
-/// Seconds since the epoch of a date and time, local where it does not say.
+/// Parses a date and time to seconds since the epoch. Without an offset it is local time.
+#[deprecated = "later:moment=parse_epoch_s"]
 pub fn moment(text: &str, now: i64, utc_offset_s: i32) -> Option<i64> {
     let here = Here { epoch_s: now, utc_offset_s };
     Time::parse(text, here).ok().map(Time::epoch_s)

@@ -1,7 +1,7 @@
-//! Sorting as the reference sorts.
+//! Sorts lists with the same steps as GLib.
 //!
-//! Its comparisons are not always total orders, and then the way in which a list is
-//! sorted is part of the answer (quirk SORT-1 in the specification).
+//! Some of upstream's comparisons are not total orders, so the result depends on the algorithm
+//! [SORT-1].
 
 use std::cmp::Ordering;
 
@@ -12,7 +12,7 @@ pub fn merge_sort<T: Copy>(list: &[T], compare: &mut dyn FnMut(T, T) -> Ordering
     sorted
 }
 
-/// Sorts in place; `left` is room for the left half while the two are merged.
+/// Sorts in place. `left` is scratch space for the left half during the merge.
 fn sort<T: Copy>(list: &mut [T], left: &mut Vec<T>, compare: &mut dyn FnMut(T, T) -> Ordering) {
     if list.len() < 2 {
         return;
@@ -23,7 +23,7 @@ fn sort<T: Copy>(list: &mut [T], left: &mut Vec<T>, compare: &mut dyn FnMut(T, T
     left.clear();
     left.extend_from_slice(&list[..half]);
     let (mut one, mut two, mut to) = (0, half, 0);
-    // What is left of the right half is in its place.
+    // Once the left half is used up, the rest of the right half is already in place.
     while one < half {
         let takes_right = two < list.len() && compare(left[one], list[two]).is_gt();
         let from = if takes_right { &mut two } else { &mut one };
@@ -33,7 +33,7 @@ fn sort<T: Copy>(list: &mut [T], left: &mut Vec<T>, compare: &mut dyn FnMut(T, T
     }
 }
 
-/// Puts an item before the first that it does not come after.
+/// Inserts an item before the first one that is not less than it, as `g_list_insert_sorted` does.
 pub fn insert_sorted<T: Copy>(
     list: &mut Vec<T>,
     item: T,

@@ -1,8 +1,8 @@
-//! The roles that resources are to have by configuration.
+//! The meta-attribute `target-role`.
 
 use crate::cluster::Cluster;
 use crate::ids::RscIdx;
-use crate::report::Once;
+use crate::report::{Once, explicit_default_warning};
 use crate::role::Role;
 
 impl Cluster {
@@ -12,56 +12,60 @@ impl Cluster {
         self.top_is_promotable(rsc) && !matches!(role, Role::Stopped | Role::Unpromoted)
     }
 
-    /// The role that a resource is to have by configuration, where that limits it.
+    /// A resource's `target-role` if it is a restriction: `Stopped`, or `Unpromoted` in a
+    /// promotable clone. Invalid values are reported.
     pub fn target_role(&self, rsc: RscIdx) -> Option<Role> {
-        const PLACE: &str = "get_target_role";
-        let word = self[rsc].meta("target-role")?;
-        if word.eq_ignore_ascii_case("default") {
-            let text = crate::unpack::deprecated_default("target-role");
-            self.reports.tolerated_warning(PLACE, text);
+        const FUNCTION: &str = "get_target_role";
+        let configured = self[rsc].meta("target-role")?;
+        if configured.eq_ignore_ascii_case("default") {
+            let text = explicit_default_warning("target-role");
+            self.reports.tolerated_warning(FUNCTION, text);
             return None;
         }
-        let role = self.role_named(Some(word));
+        let role = self.role_named(Some(configured));
         let id = &self[rsc].id;
         match role {
             Role::Started => None,
             Role::Stopped => Some(role),
             Role::Unknown => {
-                let text = format!("Ignoring 'target-role' for {id} because '{word}' is not valid");
-                self.reports.config_error(PLACE, text);
+                let text =
+                    format!("Ignoring 'target-role' for {id} because '{configured}' is not valid");
+                self.reports.config_error(FUNCTION, text);
                 None
             }
             _ if !self.top_is_promotable(rsc) => {
                 let text = format!(
-                    "Ignoring 'target-role' for {id} because '{word}' only makes sense for \
+                    "Ignoring 'target-role' for {id} because '{configured}' only makes sense for \
                      promotable clones"
                 );
-                self.reports.config_error(PLACE, text);
+                self.reports.config_error(FUNCTION, text);
                 None
             }
             role => (role == Role::Unpromoted).then_some(role),
         }
     }
 
-    /// The role of this name; old names are told of.
-    pub fn role_named(&self, word: Option<&str>) -> Role {
-        let is = |name: &str| word.is_some_and(|word| word.eq_ignore_ascii_case(name));
+    /// As [`Role::parse`], with a deprecation warning for `Master` and `Slave`.
+    #[deprecated = "later:role_named=parse_role"]
+    pub fn role_named(&self, configured: Option<&str>) -> Role {
+        let is =
+            |name: &str| configured.is_some_and(|configured| configured.eq_ignore_ascii_case(name));
         let old =
             [("Slave", "Unpromoted", Once::SlaveRole), ("Master", "Promoted", Once::MasterRole)];
-        for (former, now, once) in old {
-            if is(former) {
+        for (legacy, current, once) in old {
+            if is(legacy) {
                 self.reports.once(once, "pcmk_parse_role", || {
                     format!(
-                        "Support for the {former} role is deprecated and will be removed in a \
-                         future release. Use {now} instead."
+                        "Support for the {legacy} role is deprecated and will be removed in a \
+                         future release. Use {current} instead."
                     )
                 });
             }
         }
-        Role::parse(word)
+        Role::parse(configured)
     }
 
-    /// Whether a resource is switched off, wholly or as far as it could be promoted.
+    /// Whether `target-role` stops a resource, or prevents the promotion of a promotable one.
     pub fn is_disabled(&self, rsc: RscIdx) -> bool {
         match Role::parse(self[rsc].meta("target-role")) {
             Role::Stopped => true,

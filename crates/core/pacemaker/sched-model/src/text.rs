@@ -2,7 +2,8 @@
 
 use std::cmp::Ordering;
 
-/// Compares names with the numbers in them as numbers, letters without case.
+/// Compares names without regard to case, and the numbers in them by value, so that `node2` comes
+/// before `node10`.
 pub fn compare_names(one: &str, two: &str) -> Ordering {
     let (mut a, mut b) = (one.as_bytes(), two.as_bytes());
     while let (Some(&x), Some(&y)) = (a.first(), b.first()) {

@@ -7,7 +7,7 @@ use ha_xml::{Document, Name, NodeRef};
 use pcmk_types::key::parse_transition_key;
 use pcmk_types::{ExecStatus, FeatureSet, Task};
 
-use super::{AGENT_ATTRS, Agent, Entry, Histories, NodeState, RscHistory};
+use super::{AGENT_ATTRS, AgentAttrs, Entry, Histories, NodeState, RscHistory};
 use crate::attributes::{AttrSets, Element};
 
 /// Reads the status section.
@@ -48,7 +48,7 @@ const ENTRY_ATTRS: [&str; 8] = [
     "transition-key",
 ];
 
-/// How many of the latest agents a history can share.
+/// How many recent agents are searched for an allocation that a history can share.
 const RECENT_AGENTS: usize = 16;
 
 struct HistoryReader<'a> {
@@ -56,7 +56,7 @@ struct HistoryReader<'a> {
     entry_attrs: [Option<Name>; ENTRY_ATTRS.len()],
     agent_attrs: [Option<Name>; AGENT_ATTRS.len()],
     entries: Vec<Entry>,
-    agents: Vec<Agent>,
+    agents: Vec<AgentAttrs>,
 }
 
 impl<'a> HistoryReader<'a> {
@@ -65,7 +65,7 @@ impl<'a> HistoryReader<'a> {
             document,
             entry_attrs: ENTRY_ATTRS.map(|name| document.find_name(name)),
             agent_attrs: AGENT_ATTRS.map(|name| document.find_name(name)),
-            // Every other element of a large CIB is an entry.
+            // About half of the elements of a large CIB are history entries.
             entries: Vec::with_capacity(document.count() / 2),
             agents: Vec::new(),
         }
@@ -89,7 +89,7 @@ impl<'a> HistoryReader<'a> {
         u32::try_from(self.entries.len()).expect("bounded by the document")
     }
 
-    fn agent(&mut self, rsc: NodeRef<'_>) -> Agent {
+    fn agent(&mut self, rsc: NodeRef<'_>) -> AgentAttrs {
         let values = self.agent_attrs.map(|name| rsc.attr_by(name?));
         let mut recent = self.agents.iter().rev().take(RECENT_AGENTS);
         if let Some(known) = recent.find(|known| known.iter().map(Option::as_deref).eq(values)) {
@@ -104,13 +104,13 @@ impl<'a> HistoryReader<'a> {
         let [id, operation, interval, call_id, status, rc, last_change, transition_key] =
             self.entry_attrs.map(|name| op.attr_by(name?));
         let integer = |text: Option<&str>| text.and_then(pcmk_types::number::integer);
-        let small = |text| integer(text).and_then(|n| i32::try_from(n).ok());
+        let parse_i32 = |text| integer(text).and_then(|n| i32::try_from(n).ok());
         Entry {
             task: operation.map(Task::from),
             interval_ms: integer(interval).and_then(|n| u32::try_from(n).ok()).unwrap_or(0),
-            call_id: small(call_id).unwrap_or(-1),
-            status: small(status).map(ExecStatus::from_history),
-            rc: small(rc),
+            call_id: parse_i32(call_id).unwrap_or(-1),
+            status: parse_i32(status).map(ExecStatus::from_history),
+            rc: parse_i32(rc),
             last_change: integer(last_change),
             is_outdated: false,
             has_id: id.is_some(),

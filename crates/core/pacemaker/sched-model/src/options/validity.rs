@@ -20,44 +20,48 @@ fn is_tolerated(option: &OptionSpec) -> bool {
     option.owner() != Some(Daemon::Scheduler) || *option == cluster::NODE_PENDING_TIMEOUT
 }
 
-/// Leaves out what no option may be, so that its default counts.
-pub(super) fn keep_valid(all: &mut Attrs, feature_set: FeatureSet, reports: &Reports) {
-    const PLACE: &str = "cluster_option_value";
+/// Reports and removes invalid values, so that the defaults apply. Values under a legacy name are
+/// copied to the current name.
+pub(super) fn remove_invalid(all: &mut Attrs, feature_set: FeatureSet, reports: &Reports) {
+    const FUNCTION: &str = "cluster_option_value";
     for option in cluster::ALL.iter().filter(|option| !KEPT_IF_INVALID.contains(option)) {
         let Some(current) = option.at(feature_set) else { continue };
         let name = option.name();
         if current.name() != name && all.contains_key(name) && !all.contains_key(current.name()) {
-            reports.tolerated_warning(PLACE, legacy_name(name, current.name()));
+            reports.tolerated_warning(FUNCTION, legacy_name_warning(name, current.name()));
         }
         if let (None, Some(former)) = (value(all, name), option.former_name())
-            && let Some(word) = value(all, former).map(str::to_owned)
+            && let Some(setting) = value(all, former).map(str::to_owned)
         {
-            reports.tolerated_warning(PLACE, legacy_name(former, name));
-            put(all, name, &word);
+            reports.tolerated_warning(FUNCTION, legacy_name_warning(former, name));
+            put(all, name, &setting);
         }
-        let Some(word) = value(all, name).filter(|word| !current.allows(word)) else { continue };
+        let Some(setting) = value(all, name).filter(|setting| !current.allows(setting)) else {
+            continue;
+        };
         let shown = if all.contains_key(current.name()) { current.name() } else { name };
-        let text =
-            format!("Using default value for cluster option '{shown}' because '{word}' is invalid");
+        let text = format!(
+            "Using default value for cluster option '{shown}' because '{setting}' is invalid"
+        );
         if is_tolerated(option) {
-            reports.tolerated_error(PLACE, text);
+            reports.tolerated_error(FUNCTION, text);
         } else {
-            reports.config_error(PLACE, text);
+            reports.config_error(FUNCTION, text);
         }
         all.remove(name);
     }
     for option in &KEPT_IF_INVALID {
         let name = option.name();
-        if let Some(word) = value(all, name).filter(|word| !option.allows(word)) {
+        if let Some(setting) = value(all, name).filter(|setting| !option.allows(setting)) {
             reports.invalid_value(
-                PLACE,
-                format!("Invalid value '{word}' for cluster option '{name}'"),
+                FUNCTION,
+                format!("Invalid value '{setting}' for cluster option '{name}'"),
             );
         }
     }
 }
 
-fn legacy_name(former: &str, name: &str) -> String {
+fn legacy_name_warning(former: &str, name: &str) -> String {
     format!(
         "Support for legacy name '{former}' for cluster option '{name}' is deprecated and will be \
          removed in a future release"
@@ -84,13 +88,13 @@ pub(super) fn warn_of_deprecated(all: &Attrs, feature_set: FeatureSet, reports: 
     }
 }
 
-/// What valid options are complained of for.
-pub(super) fn complain(document: &Document, all: &Attrs, reports: &Reports) {
-    const PLACE: &str = "unpack_config";
-    let yes = |option: &OptionSpec| option.boolean(configured(all, option));
-    let fencing = yes(&cluster::STONITH_ENABLED);
+/// Reports values that are valid but dangerous, deprecated or in conflict with other options.
+pub(super) fn report_risky_settings(document: &Document, all: &Attrs, reports: &Reports) {
+    const FUNCTION: &str = "unpack_config";
+    let is_enabled = |option: &OptionSpec| option.boolean(configured(all, option));
+    let fencing = is_enabled(&cluster::STONITH_ENABLED);
     if configured(all, &cluster::STONITH_ACTION) == Some("poweroff") {
-        reports.once(Once::Poweroff, PLACE, || {
+        reports.once(Once::Poweroff, FUNCTION, || {
             "Support for stonith-action of 'poweroff' is deprecated and will be removed in a \
              future release (use 'off' instead)"
                 .into()
@@ -99,38 +103,38 @@ pub(super) fn complain(document: &Document, all: &Attrs, reports: &Reports) {
     let policy = choice(all, &cluster::NO_QUORUM_POLICY);
     if matches!(policy, "fence" | "suicide") && !fencing {
         let text = "Resetting no-quorum-policy to 'stop' because fencing is disabled";
-        reports.config_error(PLACE, text);
+        reports.config_error(FUNCTION, text);
     } else if matches!(policy, "fence" | "suicide") {
         let root = document.root();
         let panic = root.attr("no-quorum-panic").and_then(integer).unwrap_or(0) != 0;
         if panic || is_true(root.attr("have-quorum")) {
-            reports.notice(PLACE, "On loss of quorum: Fence all remaining nodes");
+            reports.notice(FUNCTION, "On loss of quorum: Fence all remaining nodes");
         } else {
             let text = "Resetting no-quorum-policy to 'stop': cluster has never had quorum";
-            reports.notice(PLACE, text);
+            reports.notice(FUNCTION, text);
         }
     } else if policy == "ignore" {
-        reports.notice(PLACE, "On loss of quorum: Ignore");
+        reports.notice(FUNCTION, "On loss of quorum: Ignore");
     }
-    if !yes(&cluster::ENABLE_STARTUP_PROBES) {
-        reports.info(PLACE, || "Startup probes: disabled (dangerous)".into());
+    if !is_enabled(&cluster::ENABLE_STARTUP_PROBES) {
+        reports.info(FUNCTION, || "Startup probes: disabled (dangerous)".into());
     }
-    if yes(&cluster::HAVE_WATCHDOG) {
-        reports.info(PLACE, || {
+    if is_enabled(&cluster::HAVE_WATCHDOG) {
+        reports.info(FUNCTION, || {
             "Watchdog-based self-fencing will be performed via SBD if fencing is required and \
              stonith-watchdog-timeout is nonzero"
                 .into()
         });
     }
-    if yes(&cluster::REMOVE_AFTER_STOP) {
-        reports.once(Once::RemoveAfterStop, PLACE, || {
+    if is_enabled(&cluster::REMOVE_AFTER_STOP) {
+        reports.once(Once::RemoveAfterStop, FUNCTION, || {
             "Support for the remove-after-stop cluster property is deprecated and will be removed \
              in a future release"
                 .into()
         });
     }
-    if !fencing || !yes(&cluster::STARTUP_FENCING) {
-        reports.once(Once::Blind, PLACE, || "Blind faith: not fencing unseen nodes".into());
+    if !fencing || !is_enabled(&cluster::STARTUP_FENCING) {
+        reports.once(Once::Blind, FUNCTION, || "Blind faith: not fencing unseen nodes".into());
     }
 }
 
@@ -141,7 +145,7 @@ mod tests {
     #[test]
     fn what_is_invalid_gives_way_to_the_default() {
         let mut all = Attrs::new();
-        for (name, word) in [
+        for (name, setting) in [
             ("stonith-enabled", "maybe"),
             ("batch-limit", "many"),
             ("cluster-delay", "60s"),
@@ -150,10 +154,10 @@ mod tests {
             ("crmd-transition-delay", "2s"),
             ("whatever", "x"),
         ] {
-            put(&mut all, name, word);
+            put(&mut all, name, setting);
         }
         let reports = Reports::default();
-        keep_valid(&mut all, FeatureSet::DEFAULT, &reports);
+        remove_invalid(&mut all, FeatureSet::DEFAULT, &reports);
         let texts: Vec<String> = reports.list().into_iter().map(|report| report.text).collect();
         assert_eq!(
             texts,

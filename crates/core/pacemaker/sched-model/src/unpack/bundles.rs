@@ -1,10 +1,10 @@
-//! Bundles: what is made of one.
+//! Creates the implicit resources and the nodes of a bundle.
 
 use std::sync::Arc;
 
 use pcmk_types::score::INFINITY;
 
-use super::resources::Invalid;
+use super::resources::InvalidResource;
 use crate::attributes::put;
 use crate::bundle::{Configured, Connection};
 use crate::cluster::Cluster;
@@ -16,12 +16,12 @@ use crate::reasons::Cause;
 use crate::resource::{Bundle, Replica, Variant};
 use crate::role::Discovery;
 
-/// How gladly a primitive runs in its own replica.
-const OWN_REPLICA: i32 = 500;
+/// The score of a bundled primitive on its replica's node.
+const OWN_REPLICA_SCORE: i32 = 500;
 
 impl Cluster {
-    pub(super) fn unpack_bundle(&mut self, rsc: RscIdx) -> Result<(), Invalid> {
-        let configured = self[rsc].def.bundle.clone().ok_or(Invalid)?;
+    pub(super) fn unpack_bundle(&mut self, rsc: RscIdx) -> Result<(), InvalidResource> {
+        let configured = self[rsc].def.bundle.clone().ok_or(InvalidResource)?;
         if configured.one_per_host {
             self[rsc].flags.clear(RscFlags::UNIQUE);
         }
@@ -47,8 +47,8 @@ impl Cluster {
         let entries = configured.host_entries(&prefix, &addresses);
         let all = inner.into_iter().zip(addresses).enumerate();
         for (offset, (inner, address)) in all {
-            let seed = Seed { configured: &configured, prefix: &prefix, offset, address };
-            let replica = self.make_replica(rsc, &seed, inner, &entries)?;
+            let spec = ReplicaSpec { configured: &configured, prefix: &prefix, offset, address };
+            let replica = self.create_replica(rsc, &spec, inner, &entries)?;
             if let Variant::Bundle(bundle) = &mut self[rsc].variant {
                 bundle.replicas.push(replica);
             }
@@ -59,7 +59,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// What the primitives inside tell the bundle.
+    /// Links the implicit clone to its bundle. `notify` and `container-attribute-target` are
+    /// propagated upwards from the instances.
     fn set_bundle_child(&mut self, rsc: RscIdx, child: RscIdx) {
         if let Variant::Bundle(bundle) = &mut self[rsc].variant {
             bundle.child = Some(child);
@@ -78,23 +79,24 @@ impl Cluster {
         }
     }
 
-    fn make_replica(
+    fn create_replica(
         &mut self,
         rsc: RscIdx,
-        seed: &Seed<'_>,
+        spec: &ReplicaSpec<'_>,
         inner: Option<RscIdx>,
         host_entries: &str,
-    ) -> Result<Replica, Invalid> {
-        let Seed { configured, prefix, offset, address } = seed;
+    ) -> Result<Replica, InvalidResource> {
+        let ReplicaSpec { configured, prefix, offset, address } = spec;
         let address = address.as_deref();
         let container = configured.container(prefix, *offset, address, host_entries);
-        let container = Arc::new(container.ok_or(Invalid)?);
+        let container = Arc::new(container.ok_or(InvalidResource)?);
         let container = self.unpack_resource(&container, None, Some(rsc))?;
         self[container].flags.set(RscFlags::REPLICA_CONTAINER);
         self[rsc].children.push(container);
         let ip = match address {
             Some(address) if configured.ip_range_start.is_some() => {
-                let def = Arc::new(configured.address(prefix, *offset, address).ok_or(Invalid)?);
+                let def =
+                    Arc::new(configured.address(prefix, *offset, address).ok_or(InvalidResource)?);
                 let ip = self.unpack_resource(&def, None, Some(rsc))?;
                 self[rsc].children.push(ip);
                 Some(ip)
@@ -112,12 +114,13 @@ impl Cluster {
         };
         if let Some(inner) = inner {
             if configured.has_network() {
-                let (node, remote) = self.make_connection(rsc, seed, inner, container)?;
+                let (node, remote) = self.create_connection(rsc, spec, inner, container)?;
                 (replica.node, replica.remote) = (Some(node), Some(remote));
             }
             if let Some(address) = address {
                 put(&mut self[inner].meta, "external-ip", address);
             }
+            // The container consumes the host's capacity on behalf of the primitive.
             let taken = std::mem::take(&mut self[inner].utilization);
             self[inner].utilization = std::mem::replace(&mut self[container].utilization, taken);
         }
@@ -127,15 +130,15 @@ impl Cluster {
         Ok(replica)
     }
 
-    /// The node that a replica is, and the connection to it.
-    fn make_connection(
+    /// Creates a replica's bundle node and its connection resource.
+    fn create_connection(
         &mut self,
         rsc: RscIdx,
-        seed: &Seed<'_>,
+        spec: &ReplicaSpec<'_>,
         inner: RscIdx,
         container: RscIdx,
-    ) -> Result<(NodeIdx, RscIdx), Invalid> {
-        let Seed { configured, prefix, offset, address } = seed;
+    ) -> Result<(NodeIdx, RscIdx), InvalidResource> {
+        let ReplicaSpec { configured, prefix, offset, address } = spec;
         let mut name = format!("{prefix}-{offset}");
         if self.find(&name).is_some() {
             name = format!("pcmk-internal-{}-remote-{offset}", self[inner].id);
@@ -148,7 +151,7 @@ impl Cluster {
             port: Some(configured.port()),
             ..Connection::default()
         };
-        let definition = Arc::new(connection.definition().ok_or(Invalid)?);
+        let definition = Arc::new(connection.definition().ok_or(InvalidResource)?);
         let node = match self.node_named(&name) {
             Some(node) => {
                 self[node].score = -INFINITY;
@@ -162,11 +165,11 @@ impl Cluster {
             Cause::new("bundle", text).of(cluster, rsc)
         });
         for other in self.top.clone() {
-            self.forbid_node(other, node);
+            self.ban_without_probe(other, node);
         }
         let entry = |score| Entry::scored(score, Discovery::Exclusive);
         let mut allowed = NodeTable::default();
-        allowed.insert(node, entry(OWN_REPLICA));
+        allowed.insert(node, entry(OWN_REPLICA_SCORE));
         self[inner].allowed = allowed;
         self.settle(inner);
         if let Some(clone) = self[inner].parent {
@@ -193,21 +196,21 @@ impl Cluster {
         Ok((node, remote))
     }
 
-    /// Keeps a resource, and all that is in it, from a node and from being looked for there.
-    fn forbid_node(&mut self, rsc: RscIdx, node: NodeIdx) {
+    /// Bans a resource and its descendants from a node, and disables their probes there.
+    fn ban_without_probe(&mut self, rsc: RscIdx, node: NodeIdx) {
         if let Some(entry) = self[rsc].allowed.get_mut(node) {
             entry.score = -INFINITY;
             entry.discovery = Discovery::Never;
         }
         self.settle(rsc);
         for child in self[rsc].children.clone() {
-            self.forbid_node(child, node);
+            self.ban_without_probe(child, node);
         }
     }
 }
 
-/// What a replica is made of.
-struct Seed<'a> {
+/// The inputs for creating one replica.
+struct ReplicaSpec<'a> {
     configured: &'a Configured,
     prefix: &'a str,
     offset: usize,

@@ -5,22 +5,22 @@ use std::sync::Arc;
 use cib_status::ClaimEntry;
 use sansio::mutant;
 
-use crate::cluster::{Claimed, Cluster};
+use crate::cluster::{Cluster, PendingClaim};
 use crate::flags::RscFlags;
 use crate::history::RscHistory;
 use crate::ids::{NodeIdx, RscIdx};
 use crate::role::Role;
 
 impl Cluster {
-    /// Notes the claim in a history. Returns whether the history has nothing else. Such a claim is
-    /// read after the results of all nodes.
+    /// Records the claim in a history, and returns whether the history has no other entry. Such a
+    /// claim is unpacked after the results of all nodes.
     pub(super) fn note_claim(&mut self, node: NodeIdx, history: &RscHistory) -> bool {
         let claim = history.entries().find_map(|entry| self.histories[entry].claim());
         let Some((claim, name)) = claim.zip(history.id.as_ref()) else { return false };
         if mutant::active("CLAIM-6/remove") {
             return false;
         }
-        self.claims.insert(Claimed { node, name: Arc::clone(name) });
+        self.claims.insert(PendingClaim { node, name: Arc::clone(name) });
         let is_alone = history.entries().len() == 1;
         self.unread_claims.extend(is_alone.then(|| (node, history.clone(), claim)));
         is_alone
@@ -47,7 +47,7 @@ impl Cluster {
         }
         let resource = &self[rsc];
         let name = if resource.is(RscFlags::UNIQUE) { &resource.id } else { &resource.def.id };
-        self.claims.contains(&Claimed { node, name: Arc::clone(name) })
+        self.claims.contains(&PendingClaim { node, name: Arc::clone(name) })
     }
 
     fn unpack_claim(&mut self, node: NodeIdx, history: &RscHistory, claim: ClaimEntry) {
@@ -68,8 +68,9 @@ impl Cluster {
         self.apply_target_role(rsc);
     }
 
-    /// A claim may be outdated, so it must not make a healthy instance seem one too many. That is
-    /// left to its probe, unless none is possible.
+    /// Whether a claimed resource may be presumed active. A claim can be outdated, so it must not
+    /// make a healthy resource seem multiply active. Its probe decides that, unless the node cannot
+    /// be probed.
     fn may_presume(&self, rsc: RscIdx, node: NodeIdx, claim: ClaimEntry) -> bool {
         let resource = &self[rsc];
         let is_vacant = resource.running_on.is_empty() || mutant::active("CLAIM-6/weaken");
@@ -82,6 +83,7 @@ impl Cluster {
         }
     }
 
+    /// Whether fewer than `promoted-max` other instances of the clone are promoted.
     fn has_vacant_promotion(&self, rsc: RscIdx) -> bool {
         let clone = &self[self.uber_parent(rsc)];
         let others = clone.children.iter().filter(|it| **it != rsc && !self.is_inside(rsc, **it));

@@ -1,10 +1,10 @@
-//! Whether a failure still counts, and what a result really means.
+//! Expires failures, and remaps the results of operations.
 
 use std::sync::Arc;
 
 use pcmk_types::{ExecStatus, Task, ocf};
 
-use super::entry::Look;
+use super::entry::RecordedOp;
 use crate::cluster::{Cluster, ParamCheck};
 use crate::digest::Verdict;
 use crate::failcount::Counting;
@@ -13,10 +13,11 @@ use crate::history::RscHistory;
 use crate::role::{OnFail, Role};
 
 impl Cluster {
-    /// Whether an entry tells of a failure that has expired.
-    pub(super) fn check_expiry(&mut self, look: &Look) -> bool {
-        let Look { rsc, node, entry, .. } = *look;
-        if look.status == ExecStatus::NotInstalled {
+    /// Whether an entry has expired. If its failure has expired, or the resource's parameters have
+    /// changed since, this also schedules the clearing of the fail count.
+    pub(super) fn check_expiry(&mut self, op: &RecordedOp) -> bool {
+        let RecordedOp { rsc, node, entry, .. } = *op;
+        if op.status == ExecStatus::NotInstalled {
             return false;
         }
         let is_last_failure = self.histories[entry].is_last_failure;
@@ -27,8 +28,8 @@ impl Cluster {
         {
             let timeout = self[rsc].failure_timeout;
             expired = self.now >= last_run.saturating_add(timeout)
-                && !self.ignores_failure_timeout(look)
-                && !self.awaits_recovery(look);
+                && !self.ignores_failure_timeout(op)
+                && !self.awaits_recovery(op);
             let failures = self.failures(node, rsc, effective, Some(entry));
             unexpired = failures.count;
             let until = failures.last + self[rsc].failure_timeout + 1;
@@ -36,40 +37,40 @@ impl Cluster {
                 self.recheck_at(until);
             }
         }
-        let mut clear = None;
+        let mut clear_reason = None;
         if expired {
             if self.failures(node, rsc, Counting::default(), Some(entry)).count != 0 {
-                clear = (unexpired == 0).then_some("it expired");
-                expired = clear.is_some();
+                clear_reason = (unexpired == 0).then_some("it expired");
+                expired = clear_reason.is_some();
             } else if is_last_failure && self[rsc].remote_reconnect_ms != 0 {
-                clear = Some("reconnect interval is set");
+                clear_reason = Some("reconnect interval is set");
             }
         }
-        if !expired && is_last_failure && self.parameters_changed(look) {
-            clear = Some("resource parameters have changed");
+        if !expired && is_last_failure && self.parameters_changed(op) {
+            clear_reason = Some("resource parameters have changed");
         }
-        if let Some(why) = clear {
+        if let Some(why) = clear_reason {
             let action = self.clear_failcount(rsc, node, why);
             if self.options.fencing
                 && self[rsc].remote_reconnect_ms != 0
-                && let Some(own) = self.node_named(&self[rsc].id)
+                && let Some(remote_node) = self.node_named(&self[rsc].id)
             {
-                let fence = self.fence_op(own, None, true, None, false);
+                let fence = self.fence_op(remote_node, None, true, None, false);
                 self.actions.order(fence, action, Relation::FIRST_IMPLIES_THEN);
             }
         }
-        let found_out = matches!(
-            look.rc,
+        let is_conclusive = matches!(
+            op.rc,
             ocf::OK | ocf::NOT_RUNNING | ocf::PROMOTED | ocf::DEGRADED | ocf::DEGRADED_PROMOTED
         );
-        // What a probe found stays true.
-        expired && !(look.interval_ms == 0 && look.task == Task::Monitor && found_out)
+        // A probe that determined the resource's state never expires.
+        expired && !(op.interval_ms == 0 && op.task == Task::Monitor && is_conclusive)
     }
 
     /// [SCHED-53] A failed monitor that expired before its recovery would fail again, and the
     /// recovery would never complete. The expiry of any entry of its history would clear it.
-    fn awaits_recovery(&mut self, look: &Look) -> bool {
-        let Look { rsc, node, .. } = *look;
+    fn awaits_recovery(&mut self, op: &RecordedOp) -> bool {
+        let RecordedOp { rsc, node, .. } = *op;
         let resource = &self[rsc];
         if !self.verdict.is_planned || !resource.is(RscFlags::MANAGED) || self[node].maintenance {
             return false;
@@ -78,24 +79,25 @@ impl Cluster {
         let failure = (self.histories.of(&self[node].name, name))
             .flat_map(RscHistory::entries)
             .find(|entry| self.histories[*entry].is_still_failing());
-        let failure = failure.and_then(|entry| self.look_at(rsc, node, entry));
+        let failure = failure.and_then(|entry| self.read_recorded_op(rsc, node, entry));
         failure.is_some_and(|failure| self.failure_handling(&failure).0 != OnFail::Ignore)
     }
 
-    /// The failures of a connection do not expire before its node has been fenced.
-    fn ignores_failure_timeout(&self, look: &Look) -> bool {
-        let resource = &self[look.rsc];
+    /// With `reconnect_interval`, a connection's monitor failure does not expire before its node
+    /// has been fenced.
+    fn ignores_failure_timeout(&self, op: &RecordedOp) -> bool {
+        let resource = &self[op.rsc];
         resource.remote_reconnect_ms != 0
             && self.options.fencing
-            && look.interval_ms != 0
-            && look.task.eq_ignore_case(&Task::Monitor)
+            && op.interval_ms != 0
+            && op.task.eq_ignore_case(&Task::Monitor)
             && self.node_named(&resource.id).is_some_and(|node| !self[node].remote_was_fenced)
     }
 
-    /// Whether a resource has other parameters than when it failed.
-    fn parameters_changed(&mut self, look: &Look) -> bool {
-        let Look { rsc, node, entry, .. } = *look;
-        if !matches!(look.task, Task::Start | Task::Monitor) {
+    /// Whether the resource's parameters have changed since a start or monitor failed.
+    fn parameters_changed(&mut self, op: &RecordedOp) -> bool {
+        let RecordedOp { rsc, node, entry, .. } = *op;
+        if !matches!(op.task, Task::Start | Task::Monitor) {
             return false;
         }
         if self.needs_replica_address(rsc) {
@@ -106,111 +108,118 @@ impl Cluster {
         !matches!(verdict, Verdict::Unknown | Verdict::Match)
     }
 
-    /// Whether an expired result means nothing any more.
-    pub(super) fn is_ignored_as_expired(&mut self, look: &Look, recorded_rc: i32) -> bool {
-        let Look { rsc, node, entry, .. } = *look;
+    /// Whether an expired entry is skipped. An expired failure of a recurring operation also causes
+    /// that operation to be rescheduled.
+    pub(super) fn is_ignored_as_expired(&mut self, op: &RecordedOp, recorded_rc: i32) -> bool {
+        let RecordedOp { rsc, node, entry, .. } = *op;
         let masked = !self.is_bundled(rsc) && self.histories[entry].is_masked_probe();
-        if masked && recorded_rc != look.expected {
+        if masked && recorded_rc != op.expected {
             if self[rsc].role <= Role::Stopped {
                 self[rsc].role = Role::Unknown;
             }
             return true;
         }
-        if look.rc == look.expected {
+        if op.rc == op.expected {
             return false;
         }
-        if look.interval_ms == 0 {
+        if op.interval_ms == 0 {
             return true;
         }
         if self[node].online && !self[node].unclean {
             self.reports.log_notice("process_expired_result", || {
-                let interval = pcmk_types::interval::readable_interval(look.interval_ms);
-                let (task, id, node) = (&look.task, &self[rsc].id, &self[node].name);
+                let interval = pcmk_types::interval::readable_interval(op.interval_ms);
+                let (task, id, node) = (&op.task, &self[rsc].id, &self[node].name);
                 format!(
                     "Rescheduling {interval}-interval {task} of {id} on {node} after failure expired"
                 )
             });
-            // Another digest makes the operation be set up anew.
+            // The restart digest no longer matches, so the operation is rescheduled.
             self.histories[entry].is_outdated = true;
             return true;
         }
         false
     }
 
-    /// What a result means, in the light of what was expected.
-    pub(super) fn remap(&mut self, look: &mut Look, on_fail: &mut OnFail, expired: bool) {
-        let rsc = look.rsc;
-        let effective = match look.rc {
+    /// Derives the effective execution status from the exit status and the expected one, as
+    /// upstream's `remap_operation` does.
+    pub(super) fn remap_result(
+        &mut self,
+        op: &mut RecordedOp,
+        on_fail: &mut OnFail,
+        expired: bool,
+    ) {
+        let rsc = op.rsc;
+        let effective = match op.rc {
             ocf::DEGRADED => ocf::OK,
             ocf::DEGRADED_PROMOTED => ocf::PROMOTED,
             rc => rc,
         };
-        if effective != look.rc {
-            look.rc = effective;
-            if !expired && (!self[look.node].shutdown || self[look.node].online) {
-                self.record_failed(look);
+        if effective != op.rc {
+            op.rc = effective;
+            if !expired && (!self[op.node].shutdown || self[op.node].online) {
+                self.record_failed(op);
             }
         }
         if !self.is_bundled(rsc)
-            && self.histories[look.entry].is_masked_probe()
-            && (look.status != ExecStatus::Done || look.rc != ocf::NOT_RUNNING)
+            && self.histories[op.entry].is_masked_probe()
+            && (op.status != ExecStatus::Done || op.rc != ocf::NOT_RUNNING)
         {
-            look.status = ExecStatus::Done;
-            look.rc = ocf::NOT_RUNNING;
+            op.status = ExecStatus::Done;
+            op.rc = ocf::NOT_RUNNING;
         }
-        match look.status {
+        match op.status {
             ExecStatus::Done | ExecStatus::Error => {}
             ExecStatus::NoFenceDevice | ExecStatus::NoSecrets => {
-                look.status = ExecStatus::ErrorHard;
+                op.status = ExecStatus::ErrorHard;
                 return;
             }
             _ => return,
         }
-        if look.expected < 0 {
-            let key = self.histories[look.entry].history_key().unwrap_or_default();
+        if op.expected < 0 {
+            let key = self.histories[op.entry].history_key().unwrap_or_default();
             let text = format!(
                 "Expected result not found for {key} on {} (corrupt or obsolete CIB?)",
-                self[look.node].name
+                self[op.node].name
             );
             self.reports.tolerated_warning("remap_operation", text);
         }
-        let as_expected = look.expected >= 0 && look.rc == look.expected;
-        look.status = if as_expected { ExecStatus::Done } else { ExecStatus::Error };
-        self.remap_by_rc(look, on_fail, expired);
+        let as_expected = op.expected >= 0 && op.rc == op.expected;
+        op.status = if as_expected { ExecStatus::Done } else { ExecStatus::Error };
+        self.remap_by_rc(op, on_fail, expired);
     }
 
-    fn log_probe_found(&self, look: &Look, state: &str) {
+    fn log_probe_found(&self, op: &RecordedOp, state: &str) {
         self.reports.info("remap_operation", || {
-            let (rsc, node) = (&self[look.rsc].id, &self[look.node].name);
-            format!("Probe found {rsc} {state} on {node} at {}", self.when(look))
+            let (rsc, node) = (&self[op.rsc].id, &self[op.node].name);
+            format!("Probe found {rsc} {state} on {node} at {}", self.describe_time(op))
         });
     }
 
-    fn remap_by_rc(&mut self, look: &mut Look, on_fail: &mut OnFail, expired: bool) {
-        let rsc = look.rsc;
-        let is_probe = self.histories[look.entry].is_probe();
-        match look.rc {
+    fn remap_by_rc(&mut self, op: &mut RecordedOp, on_fail: &mut OnFail, expired: bool) {
+        let rsc = op.rsc;
+        let is_probe = self.histories[op.entry].is_probe();
+        match op.rc {
             ocf::OK => {
-                if is_probe && look.expected == ocf::NOT_RUNNING {
-                    look.status = ExecStatus::Done;
-                    self.log_probe_found(look, "active");
+                if is_probe && op.expected == ocf::NOT_RUNNING {
+                    op.status = ExecStatus::Done;
+                    self.log_probe_found(op, "active");
                 }
             }
             ocf::NOT_RUNNING => {
-                let expected = look.expected == look.rc;
+                let expected = op.expected == op.rc;
                 if is_probe || expected || !self[rsc].is(RscFlags::MANAGED) {
-                    look.status = ExecStatus::Done;
+                    op.status = ExecStatus::Done;
                     self[rsc].role = Role::Stopped;
                     *on_fail = OnFail::Ignore;
                     self[rsc].next_role = Role::Unknown;
                 }
             }
             ocf::PROMOTED => {
-                if is_probe && look.rc != look.expected {
-                    look.status = ExecStatus::Done;
-                    self.log_probe_found(look, "active and promoted");
+                if is_probe && op.rc != op.expected {
+                    op.status = ExecStatus::Done;
+                    self.log_probe_found(op, "active and promoted");
                 }
-                if !expired || look.rc == look.expected {
+                if !expired || op.rc == op.expected {
                     self[rsc].role = Role::Promoted;
                 }
             }
@@ -218,56 +227,56 @@ impl Cluster {
                 if !expired {
                     self[rsc].role = Role::Promoted;
                 }
-                look.status = ExecStatus::Error;
+                op.status = ExecStatus::Error;
             }
-            ocf::NOT_CONFIGURED => look.status = ExecStatus::ErrorFatal,
-            ocf::UNIMPLEMENT_FEATURE if look.interval_ms != 0 => {
-                look.status = ExecStatus::NotSupported;
+            ocf::NOT_CONFIGURED => op.status = ExecStatus::ErrorFatal,
+            ocf::UNIMPLEMENT_FEATURE if op.interval_ms != 0 => {
+                op.status = ExecStatus::NotSupported;
             }
             ocf::UNIMPLEMENT_FEATURE
             | ocf::NOT_INSTALLED
             | ocf::INVALID_PARAM
             | ocf::INSUFFICIENT_PRIV => {
                 if !expired {
-                    self.block_if_unrecoverable(look);
+                    self.block_if_unrecoverable(op);
                 }
-                look.status = ExecStatus::ErrorHard;
+                op.status = ExecStatus::ErrorHard;
             }
             _ => {
-                if look.status == ExecStatus::Done {
-                    look.status = ExecStatus::Error;
+                if op.status == ExecStatus::Done {
+                    op.status = ExecStatus::Error;
                 }
             }
         }
     }
 
-    /// A stop that failed for good, where no fencing can help.
-    fn block_if_unrecoverable(&mut self, look: &Look) {
-        if look.task == Task::Stop && !self.can_fence(look.node) {
+    /// Blocks a resource whose stop had a hard failure on a node that cannot be fenced.
+    fn block_if_unrecoverable(&mut self, op: &RecordedOp) {
+        if op.task == Task::Stop && !self.can_fence(op.node) {
             let text = format!(
                 "No further recovery can be attempted for {} because stop on {} failed ({}) at \
                  {} | rc={} id={}",
-                self[look.rsc].id,
-                self[look.node].name,
-                self.result_of(look),
-                self.when(look),
-                look.rc,
-                self.histories[look.entry].id().unwrap_or_default()
+                self[op.rsc].id,
+                self[op.node].name,
+                self.describe_result(op),
+                self.describe_time(op),
+                op.rc,
+                self.histories[op.entry].id().unwrap_or_default()
             );
             self.reports.error("block_if_unrecoverable", text);
-            self[look.rsc].flags.clear(RscFlags::MANAGED);
-            self[look.rsc].flags.set(RscFlags::BLOCKED);
+            self[op.rsc].flags.clear(RscFlags::MANAGED);
+            self[op.rsc].flags.set(RscFlags::BLOCKED);
         }
     }
 
-    /// What the configuration wants done about a failure, and the role after it.
-    pub(super) fn failure_handling(&mut self, look: &Look) -> (OnFail, Role) {
-        let Look { rsc, node, interval_ms, .. } = *look;
+    /// The operation's `on-fail`, and the role that the resource takes after the failure.
+    pub(super) fn failure_handling(&mut self, op: &RecordedOp) -> (OnFail, Role) {
+        let RecordedOp { rsc, node, interval_ms, .. } = *op;
         let def = Arc::clone(&self[rsc].def);
-        let config = def.op(&look.task, interval_ms, true);
-        let meta = self.op_meta(rsc, Some(node), &look.task, interval_ms, config);
-        let word = crate::attributes::value(&meta, "on-fail");
-        let on_fail = self.parse_on_fail(rsc, &look.task, interval_ms, word);
-        (on_fail, self.role_after_failure(rsc, &look.task, on_fail, &meta))
+        let config = def.op(&op.task, interval_ms, true);
+        let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config);
+        let configured = crate::attributes::value(&meta, "on-fail");
+        let on_fail = self.parse_on_fail(rsc, &op.task, interval_ms, configured);
+        (on_fail, self.role_after_failure(rsc, &op.task, on_fail, &meta))
     }
 }

@@ -1,4 +1,8 @@
-//! Migrations that the history tells of, whole or in part.
+//! Unpacks complete, partial and failed live migrations.
+//!
+//! A migration consists of `migrate_to` on the source, `migrate_from` on the target, and a stop on
+//! the source. It is *partial* if only the first has completed, and *dangling* if only the stop is
+//! missing.
 
 use std::sync::Arc;
 
@@ -6,15 +10,15 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::mutant;
 
-use super::entry::Look;
+use super::entry::RecordedOp;
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::{EntryId, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
 use crate::role::{MultiplyActive, Role};
 
-/// Source and target of a migration, by name.
-struct Ends {
+/// The names of a migration's source and target nodes.
+struct MigrationEnds {
     source: Arc<str>,
     target: Arc<str>,
 }
@@ -29,8 +33,8 @@ impl Cluster {
     /// [SCHED-28] Whether a resource is active only on the two ends of its migration.
     pub(super) fn is_only_migrating(&self, rsc: RscIdx) -> bool {
         let resource = &self[rsc];
-        let ends = [resource.partial_source, resource.partial_target];
-        resource.running_on.iter().all(|node| ends.contains(&Some(*node)))
+        let migration_ends = [resource.partial_source, resource.partial_target];
+        resource.running_on.iter().all(|node| migration_ends.contains(&Some(*node)))
             && !mutant::active("SCHED-28/remove")
             && !(mutant::active("SCHED-28/weaken")
                 && resource.multiply_active == MultiplyActive::Block)
@@ -46,62 +50,66 @@ impl Cluster {
         self[node].online || state.is_some_and(|state| is_member(state.attr("in_ccm")))
     }
 
-    /// The ends of a migration, where the entry is on the one it should be on.
-    fn ends(
+    /// Reads the source and target from an entry. An entry that lacks them, or does not match the
+    /// node whose history contains it, is reported and ignored.
+    fn migration_ends(
         &self,
         entry: EntryId,
         source: Option<NodeIdx>,
         target: Option<NodeIdx>,
-    ) -> Option<Ends> {
-        let read = &self.histories[entry];
-        let complain = |why: &str| {
-            let id = read.id().unwrap_or_default();
+    ) -> Option<MigrationEnds> {
+        let recorded = &self.histories[entry];
+        let report_ignored = |why: &str| {
+            let id = recorded.id().unwrap_or_default();
             let text = format!("Ignoring resource history entry {id} {why}");
             self.reports.tolerated_error("get_migration_node_names", text);
         };
-        let (Some(source_name), Some(target_name)) = (read.migrate_source(), read.migrate_target())
+        let (Some(source_name), Some(target_name)) =
+            (recorded.migrate_source(), recorded.migrate_target())
         else {
-            complain("without migrate_source and migrate_target");
+            report_ignored("without migrate_source and migrate_target");
             return None;
         };
-        let ends = [("source", source_name, source), ("target", target_name, target)];
-        for (end, name, node) in ends {
+        let migration_ends = [("source", source_name, source), ("target", target_name, target)];
+        for (end, name, node) in migration_ends {
             if let Some(node) = node.filter(|node| !self[*node].name.eq_ignore_ascii_case(name)) {
                 let node = &self[node].name;
-                complain(&format!("because migrate_{end}='{name}' does not match {node}"));
+                report_ignored(&format!("because migrate_{end}='{name}' does not match {node}"));
                 return None;
             }
         }
-        Some(Ends { source: source_name.into(), target: target_name.into() })
+        Some(MigrationEnds { source: source_name.into(), target: target_name.into() })
     }
 
-    fn find_migrate_from(&self, rsc: &str, ends: &Ends) -> Option<EntryId> {
-        self.histories.find(&ends.target, rsc, |entry| {
-            entry.task == Some(Task::MigrateFrom) && entry.migrate_source() == Some(&*ends.source)
+    fn find_migrate_from(&self, rsc: &str, migration_ends: &MigrationEnds) -> Option<EntryId> {
+        self.histories.find(&migration_ends.target, rsc, |entry| {
+            entry.task == Some(Task::MigrateFrom)
+                && entry.migrate_source() == Some(&*migration_ends.source)
         })
     }
 
-    fn find_migrate_to(&self, rsc: &str, ends: &Ends) -> Option<EntryId> {
-        self.histories.find(&ends.source, rsc, |entry| {
-            entry.task == Some(Task::MigrateTo) && entry.migrate_target() == Some(&*ends.target)
+    fn find_migrate_to(&self, rsc: &str, migration_ends: &MigrationEnds) -> Option<EntryId> {
+        self.histories.find(&migration_ends.source, rsc, |entry| {
+            entry.task == Some(Task::MigrateTo)
+                && entry.migrate_target() == Some(&*migration_ends.target)
         })
     }
 
-    /// The entry, if it is of an operation that ended well.
-    fn if_done(&self, entry: Option<EntryId>) -> Option<EntryId> {
+    /// The entry, if its operation succeeded.
+    fn if_succeeded(&self, entry: Option<EntryId>) -> Option<EntryId> {
         entry.filter(|entry| {
-            let read = &self.histories[*entry];
-            read.rc == Some(ocf::OK) && read.status == Some(ExecStatus::Done)
+            let recorded = &self.histories[*entry];
+            recorded.rc == Some(ocf::OK) && recorded.status == Some(ExecStatus::Done)
         })
     }
 
-    /// Whether nothing is known of a resource on a node.
+    /// Whether a resource's history on a node has no result that shows its state.
     fn is_unknown_on(&self, rsc: &str, node: &str) -> bool {
         let mut entries = self.histories.of(node, rsc).flat_map(RscHistory::entries);
         !entries.any(|entry| self.histories[entry].rc.is_some_and(|rc| rc != ocf::UNKNOWN))
     }
 
-    /// Whether something other than a monitor was done after an entry.
+    /// Whether a node's history has a start, stop or migration that is newer than `entry`.
     fn non_monitor_after(&self, rsc: &str, node: &str, entry: EntryId, same_node: bool) -> bool {
         let mut histories = self.histories.of(node, rsc);
         let (Some(history), None) = (histories.next(), histories.next()) else { return false };
@@ -116,10 +124,11 @@ impl Cluster {
         })
     }
 
-    /// Whether the source of a migration has begun anew after it: whatever the target had was
-    /// stopped before. The reference looks only for something newer on the target, which
-    /// clocks that differ hide, and then ends a migration that never goes on.
-    fn began_anew_after(&self, rsc: &str, source: &str, migrate_to: EntryId) -> bool {
+    /// [MIGRATE-1] Whether the source has started the resource again after the migration, which
+    /// implies that it was stopped on the target. Upstream looks only for a newer entry on the
+    /// target. Clock skew can hide that entry, and upstream then tries to complete an obsolete
+    /// migration.
+    fn source_restarted_after(&self, rsc: &str, source: &str, migrate_to: EntryId) -> bool {
         let mut entries = self.histories.of(source, rsc).flat_map(RscHistory::entries);
         entries.any(|entry| {
             self.histories[entry].task == Some(Task::Start)
@@ -130,14 +139,14 @@ impl Cluster {
     fn found_stopped_after(&self, rsc: &str, node: &str, entry: EntryId, same_node: bool) -> bool {
         let monitor = self.histories.find(node, rsc, |e| e.task == Some(Task::Monitor));
         monitor.is_some_and(|monitor| {
-            let read = &self.histories[monitor];
-            read.rc == Some(ocf::NOT_RUNNING)
-                && read.status == Some(ExecStatus::Done)
+            let recorded = &self.histories[monitor];
+            recorded.rc == Some(ocf::NOT_RUNNING)
+                && recorded.status == Some(ExecStatus::Done)
                 && self.histories.compare(monitor, entry, same_node).is_gt()
         })
     }
 
-    /// Whether something happened on a node after a migration.
+    /// Whether a node's history shows a state change after the migration.
     fn changed_after_migration(
         &self,
         rsc: &str,
@@ -146,12 +155,12 @@ impl Cluster {
         migrate_from: Option<EntryId>,
     ) -> bool {
         let Some(mut entry) = migrate_from.or(migrate_to) else { return false };
-        let read = &self.histories[entry];
+        let recorded = &self.histories[entry];
         let is = |name: Option<&str>| name.is_some_and(|name| name.eq_ignore_ascii_case(node));
         let mut same_node = false;
-        if is(read.migrate_target()) {
+        if is(recorded.migrate_target()) {
             same_node = migrate_from.is_some();
-        } else if is(read.migrate_source())
+        } else if is(recorded.migrate_source())
             && let Some(migrate_to) = migrate_to
         {
             (entry, same_node) = (migrate_to, true);
@@ -160,94 +169,97 @@ impl Cluster {
             || self.found_stopped_after(rsc, node, entry, same_node)
     }
 
-    pub(super) fn unpack_migrate_to_success(&mut self, look: &Look) {
-        let Look { rsc, node, entry, .. } = *look;
-        let Some(ends) = self.ends(entry, Some(node), None) else { return };
+    pub(super) fn unpack_migrate_to_success(&mut self, op: &RecordedOp) {
+        let RecordedOp { rsc, node, entry, .. } = *op;
+        let Some(migration_ends) = self.migration_ends(entry, Some(node), None) else { return };
         let id = self.name_in_history(rsc);
-        if self.began_anew_after(&id, &ends.source, entry) {
+        if self.source_restarted_after(&id, &migration_ends.source, entry) {
             return;
         }
-        let source_newer = self.non_monitor_after(&id, &ends.source, entry, true);
-        let migrate_from = self.find_migrate_from(&id, &ends);
+        let source_newer = self.non_monitor_after(&id, &migration_ends.source, entry, true);
+        let migrate_from = self.find_migrate_from(&id, &migration_ends);
         let (mut from_rc, mut from_status) = (ocf::OK, ExecStatus::Pending);
         if let Some(from) = migrate_from {
             if source_newer {
                 return;
             }
-            let read = &self.histories[from];
-            from_rc = read.rc.unwrap_or(from_rc);
-            from_status = read.status.unwrap_or(from_status);
+            let recorded = &self.histories[from];
+            from_rc = recorded.rc.unwrap_or(from_rc);
+            from_status = recorded.status.unwrap_or(from_status);
         }
         let target_newer =
-            self.changed_after_migration(&id, &ends.target, Some(entry), migrate_from);
+            self.changed_after_migration(&id, &migration_ends.target, Some(entry), migrate_from);
         if source_newer && target_newer {
             return;
         }
         if from_rc == ocf::OK && from_status == ExecStatus::Done {
+            // Both halves succeeded, but the source has not stopped: the migration is dangling.
             self[rsc].role = Role::Stopped;
             self[rsc].dangling.insert(0, node);
             return;
         }
         self[rsc].role = Role::Started;
-        let target = self.node_named(&ends.target);
+        let target = self.node_named(&migration_ends.target);
         let active = target.filter(|target| !target_newer && self.is_reachable_end(*target));
         if from_status != ExecStatus::Pending {
+            // `migrate_from` failed, so the resource may be active on both nodes.
             match active {
                 Some(target) => self.add_running(rsc, target, true),
-                None => self.fail_migration(look),
+                None => self.fail_migration(op),
             }
             return;
         }
         let online = target.is_some_and(|target| self.is_reachable_end(target));
-        if online && self.is_unknown_on(&id, &ends.target) {
+        if online && self.is_unknown_on(&id, &migration_ends.target) {
+            // The target has yet to be probed, and the probe will show its state.
             return;
         }
         if let Some(target) = active {
-            let source = self.node_named(&ends.source);
+            let source = self.node_named(&migration_ends.source);
             if let Some(source) = source.filter(|source| self.is_reachable_end(*source)) {
                 self[rsc].partial_target = Some(target);
                 self[rsc].partial_source = Some(source);
             }
             self.add_running(rsc, target, false);
         } else if !source_newer {
-            self.fail_migration(look);
+            self.fail_migration(op);
         }
     }
 
-    fn fail_migration(&mut self, look: &Look) {
-        let resource = &mut self[look.rsc];
+    fn fail_migration(&mut self, op: &RecordedOp) {
+        let resource = &mut self[op.rsc];
         resource.flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
         resource.flags.clear(RscFlags::MIGRATABLE);
     }
 
-    pub(super) fn unpack_migrate_to_failure(&mut self, look: &Look) {
-        let Look { rsc, node, entry, .. } = *look;
-        let Some(ends) = self.ends(entry, Some(node), None) else { return };
+    pub(super) fn unpack_migrate_to_failure(&mut self, op: &RecordedOp) {
+        let RecordedOp { rsc, node, entry, .. } = *op;
+        let Some(migration_ends) = self.migration_ends(entry, Some(node), None) else { return };
         let id = self.name_in_history(rsc);
         self[rsc].role = Role::Started;
-        let from = self.if_done(self.find_migrate_from(&id, &ends));
-        if !self.is_unknown_on(&id, &ends.target)
-            && !self.changed_after_migration(&id, &ends.target, Some(entry), from)
+        let from = self.if_succeeded(self.find_migrate_from(&id, &migration_ends));
+        if !self.is_unknown_on(&id, &migration_ends.target)
+            && !self.changed_after_migration(&id, &migration_ends.target, Some(entry), from)
         {
-            let target = self.node_named(&ends.target);
+            let target = self.node_named(&migration_ends.target);
             if let Some(target) = target.filter(|target| self.is_reachable_end(*target)) {
                 self.add_running(rsc, target, false);
             }
-        } else if !self.non_monitor_after(&id, &ends.source, entry, true) {
+        } else if !self.non_monitor_after(&id, &migration_ends.source, entry, true) {
             self[rsc].dangling.insert(0, node);
         }
     }
 
-    pub(super) fn unpack_migrate_from_failure(&mut self, look: &Look) {
-        let Look { rsc, node, entry, .. } = *look;
-        let Some(ends) = self.ends(entry, None, Some(node)) else { return };
+    pub(super) fn unpack_migrate_from_failure(&mut self, op: &RecordedOp) {
+        let RecordedOp { rsc, node, entry, .. } = *op;
+        let Some(migration_ends) = self.migration_ends(entry, None, Some(node)) else { return };
         let id = self.name_in_history(rsc);
         self[rsc].role = Role::Started;
-        let to = self.if_done(self.find_migrate_to(&id, &ends));
-        if !self.is_unknown_on(&id, &ends.source)
-            && !self.changed_after_migration(&id, &ends.source, to, Some(entry))
+        let to = self.if_succeeded(self.find_migrate_to(&id, &migration_ends));
+        if !self.is_unknown_on(&id, &migration_ends.source)
+            && !self.changed_after_migration(&id, &migration_ends.source, to, Some(entry))
         {
-            let source = self.node_named(&ends.source);
+            let source = self.node_named(&migration_ends.source);
             if let Some(source) = source.filter(|source| self.is_reachable_end(*source)) {
                 self.add_running(rsc, source, true);
             }

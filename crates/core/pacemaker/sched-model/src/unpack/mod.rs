@@ -1,4 +1,4 @@
-//! From the document to the cluster: configuration first, then status.
+//! Unpacks a CIB into a [`Cluster`]: first the configuration, then the status.
 
 mod bundles;
 mod claims;
@@ -12,8 +12,6 @@ mod online;
 mod resources;
 mod state;
 mod status;
-
-pub(crate) use complaints::deprecated_default;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -33,51 +31,47 @@ use crate::report::Reports;
 use crate::rules::Facts;
 use crate::{Patterns, history, options};
 
-/// The document is from a version that is not understood.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// The CIB's feature set is newer than Systole supports.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "the CIB has feature set {feature_set}, but Systole supports at most {}",
+    FeatureSet::HIGHEST
+)]
+#[deprecated = "later:TooNew=FeatureSetTooNew"]
 pub struct TooNew {
-    /// The feature set that it has.
     pub feature_set: String,
 }
 
-impl std::fmt::Display for TooNew {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let theirs = &self.feature_set;
-        let ours = FeatureSet::HIGHEST;
-        write!(f, "the CIB has feature set {theirs}, but Systole supports at most {ours}")
-    }
-}
-
-impl std::error::Error for TooNew {}
-
-/// How a CIB is looked at.
+/// The settings with which a CIB is unpacked.
 #[derive(Debug, Clone, Copy, Default)]
+#[deprecated = "later:View=UnpackOptions"]
 pub struct View {
-    /// The time, in seconds since the epoch.
+    /// The time of the calculation, in seconds since the epoch.
     pub now: i64,
-    /// How far local time is east of UTC, in seconds.
+    /// The offset of local time east of UTC, in seconds.
     pub utc_offset_s: i32,
-    /// Whether private parameters are left out when parameters are compared.
+    /// Whether private parameters were masked in the input, so that digests must also be compared
+    /// without them.
     pub sanitized: bool,
-    /// Which warnings have been told by the same program before
-    /// ([`Reports::said`]).
+    /// The one-time warnings that this process has already issued ([`Reports::warned_once`]).
+    #[deprecated = "later:said=warned_once"]
     pub said: u32,
-    /// The configuration alone is looked at.
+    /// Whether the status section is skipped.
     pub without_status: bool,
     /// The matcher for `rsc-pattern`. A caller that reads constraints must set it: without
     /// it, each constraint with a pattern is reported as an error.
     pub patterns: Option<&'static dyn Patterns>,
     /// Whether info-level reports are collected. Only the scheduler daemon logs them.
     pub with_info: bool,
-    /// The feature set to plan with, whatever the CIB says. By default it is the CIB's, but at
-    /// least [`FeatureSet::DEFAULT`].
+    /// The feature set to plan with, instead of the CIB's. By default it is the CIB's, but at least
+    /// [`FeatureSet::DEFAULT`].
     pub feature_set: Option<FeatureSet>,
 }
 
 /// The feature set whose behaviour applies to a CIB. Older CIBs are planned as by Pacemaker 2.1.9.
 ///
 /// # Errors
-/// [`TooNew`].
+/// The CIB's feature set is too new.
 pub fn feature_set_of(cib: &Document) -> Result<FeatureSet, TooNew> {
     let text = cib.root().attr("crm_feature_set").unwrap_or_default();
     match FeatureSet::parse(text) {
@@ -88,17 +82,17 @@ pub fn feature_set_of(cib: &Document) -> Result<FeatureSet, TooNew> {
 
 /// From Pacemaker 3 on, the syntax that schema 4.0 refuses is converted before a CIB is read.
 fn in_current_syntax(cib: &Document, feature_set: FeatureSet, reports: &Reports) -> Document {
-    const PLACE: &str = "pcmk__update_configured_schema";
+    const FUNCTION: &str = "pcmk__update_configured_schema";
     let mut notes = Vec::new();
     let converted = match feature_set.has_schema_4_0() {
         true => schema::without_legacy_syntax(cib, &mut notes),
         false => Ok(None),
     };
     for note in notes {
-        reports.tolerated_warning(PLACE, format!("Reading the CIB as pacemaker-4.0: {note}"));
+        reports.tolerated_warning(FUNCTION, format!("Reading the CIB as pacemaker-4.0: {note}"));
     }
     let converted = converted.unwrap_or_else(|why| {
-        reports.config_error(PLACE, format!("Reading the CIB in its own schema because {why}"));
+        reports.config_error(FUNCTION, format!("Reading the CIB in its own schema because {why}"));
         None
     });
     converted.unwrap_or_else(|| cib.snapshot())
@@ -111,32 +105,32 @@ fn first_element<'a>(document: &'a Document, name: &str) -> Option<NodeRef<'a>> 
 }
 
 impl Cluster {
-    /// Reads a CIB as it is at this time, in seconds since the epoch, where local time
-    /// is UTC.
+    /// Unpacks a CIB at the time `now`, in seconds since the epoch, with UTC as local time.
     ///
     /// # Errors
-    /// [`TooNew`].
+    /// The CIB's feature set is too new.
     pub fn unpack(document: &Document, now: i64, sanitized: bool) -> Result<Self, TooNew> {
         Self::unpack_at(document, View { now, sanitized, ..View::default() })
     }
 
-    /// As [`Cluster::unpack_at`], keeping the reasons of what is read.
+    /// As [`Cluster::unpack_with_options`], and records causes for explanations.
     ///
     /// # Errors
-    /// [`TooNew`].
+    /// The CIB's feature set is too new.
     pub fn unpack_with_reasons(document: &Document, view: View) -> Result<Self, TooNew> {
-        Self::unpack_with(document, view, Some(Box::default()))
+        Self::unpack_inner(document, view, Some(Box::default()))
     }
 
-    /// Reads a CIB.
+    /// Unpacks a CIB.
     ///
     /// # Errors
-    /// [`TooNew`].
+    /// The CIB's feature set is too new.
+    #[deprecated = "later:unpack_at=unpack_with_options"]
     pub fn unpack_at(document: &Document, view: View) -> Result<Self, TooNew> {
-        Self::unpack_with(document, view, None)
+        Self::unpack_inner(document, view, None)
     }
 
-    fn unpack_with(
+    fn unpack_inner(
         document: &Document,
         view: View,
         reasons: Option<Box<Ledger>>,
@@ -203,7 +197,7 @@ impl Cluster {
 
     fn unpack_configuration(&mut self, document: &Document) {
         let section = |name: &str| first_element(document, name);
-        self.complain_of_operation_rules();
+        self.warn_of_operation_rules();
         if !self.quorate && self.options.no_quorum != crate::role::NoQuorum::Ignore {
             let text = "Fencing and resource management disabled due to lack of quorum";
             self.reports.warning("cluster_status", text);
@@ -215,19 +209,20 @@ impl Cluster {
         self.unpack_tags(section("tags"));
     }
 
-    /// The fencer alone uses it; what is wrong with it is told with the rest.
+    /// Reports invalid fencing levels. The scheduler does not use them, but `crm_verify` must check
+    /// them.
     fn check_topology(&self, section: Option<NodeRef<'_>>) {
-        const PLACE: &str = "pcmk__unpack_fencing_topology";
+        const FUNCTION: &str = "pcmk__unpack_fencing_topology";
         let levels = section.into_iter().flat_map(NodeRef::elements);
         let mut index = 0;
         for level in levels.filter(|n| n.is("fencing-level")) {
-            index = level.attr("index").map_or(index, |word| integer(word).unwrap_or(0));
+            index = level.attr("index").map_or(index, |text| integer(text).unwrap_or(0));
             if level.attr("id").is_none_or(str::is_empty) {
                 let text = "Ignoring registration for topology level without ID";
-                self.reports.config_warning(PLACE, text);
+                self.reports.config_warning(FUNCTION, text);
             } else if !(1..=9).contains(&index) {
                 let text = format!("Ignoring topology registration with invalid level {index}");
-                self.reports.config_warning(PLACE, text);
+                self.reports.config_warning(FUNCTION, text);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Nodes as they are configured.
+//! Unpacks the configured nodes and their attributes, and creates remote and guest nodes.
 
 use std::sync::Arc;
 
@@ -27,11 +27,11 @@ impl Cluster {
                 continue;
             };
             let colours = self.options.colours;
-            let score = xml.attr("score").map(|word| (word, parse_score_with(word, &colours)));
-            if let Some((word, None)) = score {
+            let score = xml.attr("score").map(|value| (value, parse_score_with(value, &colours)));
+            if let Some((value, None)) = score {
                 let name = xml.attr("uname").unwrap_or("without name");
                 let text = format!(
-                    "Using 0 as score for node {name} because '{word}' is not a valid score: \
+                    "Using 0 as score for node {name} because '{value}' is not a valid score: \
                      Invalid argument"
                 );
                 self.reports.tolerated_warning("unpack_nodes", text);
@@ -48,20 +48,20 @@ impl Cluster {
                 }
                 Some(_) => NodeKind::Ping,
             };
-            self.complain_of_type(xml);
+            self.warn_of_ping_node(xml);
             let name = xml.attr("uname").unwrap_or(id);
             let node = self.create_node(id, name, kind, score);
-            self.expect_unseen(node);
+            self.mark_unseen(node);
             let attrs = AttrSets::read(&document, xml, "instance_attributes");
             let utilization = AttrSets::read(&document, xml, "utilization");
             self.add_node_attrs(node, &attrs, &utilization, false);
         }
     }
 
-    fn complain_of_type(&self, xml: NodeRef<'_>) {
-        const PLACE: &str = "pe_create_node";
+    fn warn_of_ping_node(&self, xml: NodeRef<'_>) {
+        const FUNCTION: &str = "pe_create_node";
         let Some(kind) = xml.attr("type") else { return };
-        let is = |word: &str| kind.eq_ignore_ascii_case(word);
+        let is = |value: &str| kind.eq_ignore_ascii_case(value);
         if is("member") || is("remote") {
             return;
         }
@@ -69,9 +69,9 @@ impl Cluster {
         if !is("ping") {
             let name = name.unwrap_or("without name");
             let text = format!("Node {name} has unrecognized type '{kind}', assuming 'ping'");
-            self.reports.config_warning(PLACE, text);
+            self.reports.config_warning(FUNCTION, text);
         }
-        self.reports.once(Once::PingNode, PLACE, || {
+        self.reports.once(Once::PingNode, FUNCTION, || {
             let name = name.unwrap_or("unnamed node");
             format!(
                 "Support for nodes of type 'ping' (such as {name}) is deprecated and will be \
@@ -93,8 +93,8 @@ impl Cluster {
         }
         let index = NodeIdx::new(self.nodes.len());
         let mut node = Node::new(id, name, kind, score);
-        let word = if kind == NodeKind::Remote { "remote" } else { "cluster" };
-        put(&mut node.attrs, "#kind", word);
+        let value = if kind == NodeKind::Remote { "remote" } else { "cluster" };
+        put(&mut node.attrs, "#kind", value);
         self.have_remote_nodes |= kind == NodeKind::Remote;
         self.nodes.push(node);
         let mut order = std::mem::take(&mut self.node_order);
@@ -105,8 +105,9 @@ impl Cluster {
         index
     }
 
-    /// A node of which nothing has been heard is unclean, where that is wanted.
-    pub(super) fn expect_unseen(&mut self, node: NodeIdx) {
+    /// Marks a node as unseen until its node state is unpacked. With `startup-fencing` it is also
+    /// unclean.
+    pub(super) fn mark_unseen(&mut self, node: NodeIdx) {
         let unclean = self.options.startup_fencing;
         let node = &mut self[node];
         if node.is_remote() && node.connection.is_none() {
@@ -116,6 +117,8 @@ impl Cluster {
         node.unseen = true;
     }
 
+    /// Adds the built-in attributes, `sets` and the capacities to a node. `overwrite` is true for
+    /// transient attributes, which take precedence over permanent ones.
     pub(super) fn add_node_attrs(
         &mut self,
         index: NodeIdx,
@@ -159,7 +162,7 @@ impl Cluster {
         utilization.fill(&mut capacities, &facts);
         for (name, value) in &capacities {
             if integer(value).is_none() {
-                reports.tolerated_warning("utilization_value", bad_utilization(value));
+                reports.tolerated_warning("utilization_value", invalid_utilization_warning(value));
             }
             let amount = int_at_least(Some(value), i32::MIN);
             let amount = if integer(value).is_none() { 0 } else { amount };
@@ -173,37 +176,39 @@ impl Cluster {
         self.reports = reports;
     }
 
-    /// Makes nodes of connections, and gives the connections that guests need.
+    /// Creates the remote and guest nodes that resources define. Returns the definitions of the
+    /// guests' implicit connections.
     pub(super) fn unpack_remote_nodes(
         &mut self,
         section: Option<NodeRef<'_>>,
     ) -> Vec<Arc<Definition>> {
         let mut connections = Vec::new();
         for xml in section.into_iter().flat_map(NodeRef::elements) {
-            let is = |name, word| xml.attr(name).is_some_and(|v| v.eq_ignore_ascii_case(word));
+            let is = |name, value| xml.attr(name).is_some_and(|v| v.eq_ignore_ascii_case(value));
             if is("type", "remote") && is("class", "ocf") && is("provider", "pacemaker") {
                 if let Some(id) = xml.attr("id") {
-                    self.remote_node(id);
+                    self.ensure_remote_node(id);
                 }
             } else if xml.is("primitive") {
-                connections.extend(self.guest_of(xml));
+                connections.extend(self.unpack_guest_node(xml));
             } else if xml.is("group") {
                 for member in xml.elements() {
-                    connections.extend(self.guest_of(member));
+                    connections.extend(self.unpack_guest_node(member));
                 }
             }
         }
         connections
     }
 
-    fn remote_node(&mut self, name: &str) {
+    fn ensure_remote_node(&mut self, name: &str) {
         if self.node_named(name).is_none() {
             self.create_node(name, name, NodeKind::Remote, 0);
         }
     }
 
-    /// The connection to the guest node that runs in a resource.
-    fn guest_of(&mut self, xml: NodeRef<'_>) -> Option<Arc<Definition>> {
+    /// If a resource has the meta-attribute `remote-node`, creates that guest node and returns the
+    /// definition of its connection.
+    fn unpack_guest_node(&mut self, xml: NodeRef<'_>) -> Option<Arc<Definition>> {
         let mut connection = Connection {
             container: xml.attr("id"),
             connect_timeout: Some("60s"),
@@ -228,12 +233,12 @@ impl Cluster {
         }
         connection.name = node_name?;
         let definition = connection.definition()?;
-        self.remote_node(connection.name);
+        self.ensure_remote_node(connection.name);
         Some(Arc::new(definition))
     }
 }
 
-/// What is said of a capacity or a demand that is no number.
-pub(super) fn bad_utilization(word: &str) -> String {
-    format!("Using 0 for utilization instead of invalid value '{word}'")
+/// The warning about a utilization value that is not a number.
+pub(super) fn invalid_utilization_warning(value: &str) -> String {
+    format!("Using 0 for utilization instead of invalid value '{value}'")
 }

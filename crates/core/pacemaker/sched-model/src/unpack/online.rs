@@ -1,4 +1,4 @@
-//! Whether nodes take part.
+//! Determines from its node state whether a node is online, pending or unclean.
 
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::number::integer;
@@ -33,23 +33,25 @@ impl Cluster {
         }
     }
 
-    /// Since when a node is a member, in seconds; below 0 where nobody knows.
+    /// When the node became a cluster member (`in_ccm`), in seconds since the epoch. The value is 0
+    /// if it is not a member, and negative if the cluster has never seen it.
     fn member_since(&self, state: &NodeState) -> i64 {
-        let Some(word) = state.attr("in_ccm") else { return -1 };
-        match parse_boolean(word) {
+        let Some(value) = state.attr("in_ccm") else { return -1 };
+        match parse_boolean(value) {
             Some(true) => self.now,
             Some(false) => 0,
-            None => integer(word).filter(|when| *when >= 0).unwrap_or(-1),
+            None => integer(value).filter(|when| *when >= 0).unwrap_or(-1),
         }
     }
 
-    /// Since when a node's controller takes part, in seconds; 0 where it does not.
+    /// When the node's controller joined the process group (`crmd`), in seconds since the epoch.
+    /// The value is 0 if it is offline, and 1 for the legacy value `online`.
     fn online_since(state: &NodeState) -> i64 {
         match state.attr("crmd") {
             None => 0,
-            Some(word) if word.eq_ignore_ascii_case("offline") => 0,
-            Some(word) if word.eq_ignore_ascii_case("online") => 1,
-            Some(word) => integer(word).unwrap_or(0).max(0),
+            Some(value) if value.eq_ignore_ascii_case("offline") => 0,
+            Some(value) if value.eq_ignore_ascii_case("online") => 1,
+            Some(value) => integer(value).unwrap_or(0).max(0),
         }
     }
 
@@ -67,6 +69,8 @@ impl Cluster {
         false
     }
 
+    /// Returns whether a cluster node is online, and schedules its fencing if its state is
+    /// unexpected.
     fn online_with_fencing(&mut self, node: NodeIdx, state: &NodeState) -> bool {
         let (member, online) = (self.member_since(state), Self::online_since(state));
         if self[node].shutdown {
@@ -77,7 +81,7 @@ impl Cluster {
             return false;
         }
         let join = state.attr("join");
-        let down = state.attr("expected").is_none_or(|expected| expected == "down");
+        let expected_down = state.attr("expected").is_none_or(|expected| expected == "down");
         if join == Some("banned") {
             self.fence_node(node, "peer failed Pacemaker membership criteria", false);
         } else if self.termination_requested(node) {
@@ -86,7 +90,7 @@ impl Cluster {
                 return false;
             }
             self.fence_node(node, "fencing was requested", false);
-        } else if down {
+        } else if expected_down {
             if self.pending_too_long(member, online) {
                 let reason = "peer pending timed out on joining the process group";
                 self.fence_node(node, reason, false);
@@ -117,10 +121,12 @@ impl Cluster {
     }
 
     fn termination_requested(&self, node: NodeIdx) -> bool {
-        let Some(word) = self.own_attr(node, "terminate") else { return false };
-        parse_boolean(word).unwrap_or_else(|| integer(word).is_some_and(|when| when > 0))
+        let Some(value) = self.own_attr(node, "terminate") else { return false };
+        parse_boolean(value).unwrap_or_else(|| integer(value).is_some_and(|when| when > 0))
     }
 
+    /// Whether `node-pending-timeout` has expired for a member whose controller has not joined.
+    /// Until then, a recheck is requested.
     fn pending_too_long(&mut self, member: i64, online: i64) -> bool {
         let limit = self.options.node_pending_timeout;
         if limit <= 0 || member <= 0 || online > 0 {
@@ -134,7 +140,8 @@ impl Cluster {
         false
     }
 
-    /// Whether a remote node takes part, by its connection and its container.
+    /// Determines whether a remote or guest node is online, from the state of its connection and
+    /// its container.
     pub(super) fn determine_remote_online(&mut self, node: NodeIdx) {
         let Some(connection) = self[node].connection else {
             self[node].online = false;

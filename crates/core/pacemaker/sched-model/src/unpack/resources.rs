@@ -1,4 +1,4 @@
-//! Resources as they are configured, and their instances.
+//! Creates resources and clone instances from their definitions.
 
 use std::sync::Arc;
 
@@ -20,19 +20,45 @@ use crate::resource::{CloneOf, Group, Resource, Variant};
 use crate::role::{MultiplyActive, NoQuorum, can_be_unique};
 use crate::sort::merge_sort;
 
-const PLACE: &str = "unpack_resources";
-/// What is said where nodes are to be fenced and nothing can fence them.
-const NO_DEVICES: [&str; 3] = [
+const FUNCTION: &str = "unpack_resources";
+/// The errors that are reported if fencing is enabled but no fence device is configured.
+const NO_FENCE_DEVICE_ERRORS: [&str; 3] = [
     "Resource start-up disabled since no STONITH resources have been defined",
     "Either configure some or disable STONITH with the stonith-enabled option",
     "NOTE: Clusters with shared data need STONITH to ensure data integrity",
 ];
 
-/// Instances of one clone: more are a mistake that would cost all memory.
-const MOST_INSTANCES: i32 = 1000;
+/// [SCHED-8] The limit of `clone-max`. A mistyped value could otherwise exhaust memory.
+const MAX_INSTANCES: i32 = 1000;
 
-/// A resource makes no sense and is left out.
-pub(crate) struct Invalid;
+/// A resource's configuration is invalid, so the resource is ignored.
+pub(crate) struct InvalidResource;
+
+/// The values of the meta-attribute `requires`.
+#[derive(Clone, Copy)]
+pub(super) enum Requirement {
+    Nothing,
+    Quorum,
+    Fencing,
+    Unfencing,
+}
+
+impl Requirement {
+    fn parse(text: &str) -> Option<Self> {
+        [Self::Nothing, Self::Quorum, Self::Fencing, Self::Unfencing]
+            .into_iter()
+            .find(|requirement| requirement.as_str().eq_ignore_ascii_case(text))
+    }
+
+    fn as_str(self) -> &'static str {
+        match self {
+            Self::Nothing => "nothing",
+            Self::Quorum => "quorum",
+            Self::Fencing => "fencing",
+            Self::Unfencing => "unfencing",
+        }
+    }
+}
 
 impl Cluster {
     pub(super) fn unpack_resources(
@@ -46,7 +72,7 @@ impl Cluster {
             match xml.attr("id") {
                 None | Some("") => {
                     let text = format!("Ignoring <{}> resource without ID", xml.name());
-                    self.reports.config_error(PLACE, text);
+                    self.reports.config_error(FUNCTION, text);
                 }
                 Some(id) if xml.is("template") => {
                     self.templates.entry(id.into()).or_default();
@@ -61,38 +87,39 @@ impl Cluster {
         for definition in definitions {
             match self.unpack_resource(&definition, None, None) {
                 Ok(rsc) => self.top.push(rsc),
-                Err(Invalid) => self.ignore_resource(&definition.element, &definition.id),
+                Err(InvalidResource) => self.ignore_resource(&definition.element, &definition.id),
             }
         }
         for rsc in self.top.clone() {
-            self.find_container(rsc);
+            self.link_container(rsc);
             self.link_remote_node(rsc);
         }
         let by_priority = |a: RscIdx, b: RscIdx| self[b].priority.cmp(&self[a].priority);
         self.top = merge_sort(&self.top, &mut |a, b| by_priority(a, b));
         if self.options.fencing && !self.options.have_fencing {
-            for text in NO_DEVICES {
-                self.reports.config_error(PLACE, text);
+            for text in NO_FENCE_DEVICE_ERRORS {
+                self.reports.config_error(FUNCTION, text);
             }
         }
     }
 
     fn ignore_resource(&self, element: &str, id: &str) {
         let text = format!("Ignoring <{element}> resource '{id}' because configuration is invalid");
-        self.reports.config_error(PLACE, text);
+        self.reports.config_error(FUNCTION, text);
     }
 
-    /// Makes a resource, and all that is in it, of its definition.
+    /// Creates a resource and its descendants. If that fails, the resources that were created so
+    /// far are removed again.
     pub(crate) fn unpack_resource(
         &mut self,
         def: &Arc<Definition>,
         instance: Option<&str>,
         parent: Option<RscIdx>,
-    ) -> Result<RscIdx, Invalid> {
+    ) -> Result<RscIdx, InvalidResource> {
         let first = self.resources.len();
         let nodes = self.nodes.len();
-        let made = self.try_unpack(def, instance, parent);
-        if made.is_err() {
+        let result = self.try_unpack(def, instance, parent);
+        if result.is_err() {
             self.resources.truncate(first);
             self.first_made.retain(|_, rsc| rsc.at() < first);
             self.names.truncate(first);
@@ -100,7 +127,7 @@ impl Cluster {
                 node.connection = node.connection.filter(|rsc| rsc.at() < first);
             }
         }
-        made
+        result
     }
 
     fn try_unpack(
@@ -108,22 +135,23 @@ impl Cluster {
         def: &Arc<Definition>,
         instance: Option<&str>,
         parent: Option<RscIdx>,
-    ) -> Result<RscIdx, Invalid> {
+    ) -> Result<RscIdx, InvalidResource> {
         let id = match instance {
             Some(number) => format!("{}:{number}", def.id),
             None => def.id.to_string(),
         };
         let rsc = RscIdx::new(self.resources.len());
         let first = *self.first_made.entry(Arc::clone(&def.id)).or_insert(rsc);
-        // Invalid configurations may have an id twice.
-        let is_kin = self.resources.get(first.at()).is_some_and(|of| Arc::ptr_eq(&of.def, def));
-        let kin = if is_kin { first } else { rsc };
-        let mut resource = Resource::new(&id, Arc::clone(def), kin, parent);
+        // An invalid configuration can use an ID twice.
+        let is_same_definition =
+            self.resources.get(first.at()).is_some_and(|of| Arc::ptr_eq(&of.def, def));
+        let first_instance = if is_same_definition { first } else { rsc };
+        let mut resource = Resource::new(&id, Arc::clone(def), first_instance, parent);
         resource.meta = self.resource_meta(def, instance, parent);
         self.names.add(&resource.id, rsc);
         self.resources.push(resource);
         if self.params_vary(rsc) && !self.feature_set.reads_parameters_on_demand() {
-            // Read now, so that it is known when a rule's time comes.
+            // Evaluate the rules now, so that the time of their next change is recorded.
             self.params(rsc, None);
         }
         self.read_meta(rsc);
@@ -144,25 +172,24 @@ impl Cluster {
         def.utilization.fill(&mut utilization, &self.facts());
         for (name, value) in &utilization {
             if integer(value).is_none() {
-                let text = super::nodes::bad_utilization(value);
+                let text = super::nodes::invalid_utilization_warning(value);
                 self.reports.tolerated_warning("utilization_value", text);
             }
             let amount = integer(value).map_or(0, |_| int_at_least(Some(value), i32::MIN));
             self[rsc].utilization.entry(Arc::clone(name)).or_insert(amount);
         }
-        // What a replica's container took over is no longer the primitive's.
         if let Some(template) = &def.template {
-            let made_of = self.templates.entry(Arc::clone(template)).or_default();
-            if !made_of.contains(&def.id) {
-                made_of.push(Arc::clone(&def.id));
+            let users = self.templates.entry(Arc::clone(template)).or_default();
+            if !users.contains(&def.id) {
+                users.push(Arc::clone(&def.id));
             }
         }
         Ok(rsc)
     }
 
-    /// What meta-attributes mean.
+    /// Sets a resource's flags and policies from its meta-attributes.
     fn read_meta(&mut self, rsc: RscIdx) {
-        self.complain_of_meta(rsc);
+        self.validate_meta(rsc);
         let colours = self.options.colours;
         let in_clone = self[self.uber_parent(rsc)].kind() == Kind::Clone;
         let in_maintenance = self.options.maintenance;
@@ -171,9 +198,9 @@ impl Cluster {
         let meta = |name: &str| crate::attributes::value(&resource.meta, name);
         let score =
             |name: &str| meta(name).and_then(|s| parse_score_with(s, &colours)).unwrap_or(0);
-        let yes = |name: &str| is_true(meta(name));
+        let is_set = |name: &str| is_true(meta(name));
         let mut flags = RscFlags::UNASSIGNED;
-        let mut choose = |flag: RscFlags, set: bool| {
+        let mut set_flag = |flag: RscFlags, set: bool| {
             if set {
                 flags.set(flag);
             } else {
@@ -182,30 +209,30 @@ impl Cluster {
         };
         let is_connection = resource.def.is_remote_connection();
         let remote = is_connection && meta("container").is_none();
-        choose(RscFlags::CRITICAL, meta("critical").is_none_or(is_true));
-        choose(RscFlags::NOTIFY, yes("notify"));
+        set_flag(RscFlags::CRITICAL, meta("critical").is_none_or(is_true));
+        set_flag(RscFlags::NOTIFY, is_set("notify"));
         let migrates = meta("allow-migrate").map_or(remote, is_true);
-        choose(RscFlags::MIGRATABLE, migrates);
+        set_flag(RscFlags::MIGRATABLE, migrates);
         let managed = match meta("is-managed") {
             None => true,
-            Some(word) if word.eq_ignore_ascii_case("default") => true,
-            Some(word) => is_true(word),
+            Some(value) if value.eq_ignore_ascii_case("default") => true,
+            Some(value) => is_true(value),
         };
-        let maintenance = yes("maintenance") || in_maintenance;
-        choose(RscFlags::MANAGED, managed && !maintenance);
-        choose(RscFlags::MAINTENANCE, maintenance);
-        let promotable = in_clone && (yes("promotable") || &*resource.def.element == "master");
-        choose(RscFlags::UNIQUE, !in_clone || is_unique(&resource.meta, feature_set));
-        choose(RscFlags::PROMOTABLE, promotable);
+        let maintenance = is_set("maintenance") || in_maintenance;
+        set_flag(RscFlags::MANAGED, managed && !maintenance);
+        set_flag(RscFlags::MAINTENANCE, maintenance);
+        let promotable = in_clone && (is_set("promotable") || &*resource.def.element == "master");
+        set_flag(RscFlags::UNIQUE, !in_clone || is_unique(&resource.meta, feature_set));
+        set_flag(RscFlags::PROMOTABLE, promotable);
         let is_device = resource.def.class().is_some_and(|c| c.eq_ignore_ascii_case("stonith"));
-        choose(RscFlags::FENCE_DEVICE, is_device);
+        set_flag(RscFlags::FENCE_DEVICE, is_device);
         let threshold = meta("migration-threshold")
-            .and_then(|word| migration_threshold(word, &colours, feature_set));
+            .and_then(|value| migration_threshold(value, &colours, feature_set));
         let (priority, stickiness) = (score("priority"), score("resource-stickiness"));
         let timeout = interval_ms_or_zero(meta("failure-timeout"));
         let multiply_active = multiply_active(meta("multiple-active"));
         let restarts = meta("restart-type").is_some_and(|w| w.eq_ignore_ascii_case("restart"));
-        if promotable && !yes("promotable") {
+        if promotable && !is_set("promotable") {
             put(&mut resource.meta, "promotable", "true");
         }
         resource.flags = flags;
@@ -242,50 +269,49 @@ impl Cluster {
 
     fn read_requires(&mut self, rsc: RscIdx) {
         let resource = &self[rsc];
-        let device = resource.is(RscFlags::FENCE_DEVICE);
-        let connection = resource.kind() == Kind::Primitive && resource.def.is_remote_connection();
-        let Cluster { options, .. } = &*self;
-        let word = resource.meta("requires").map(str::to_ascii_lowercase);
-        let by_default = || {
-            if device || connection {
-                "quorum"
-            } else if options.unfencing {
-                "unfencing"
-            } else if options.fencing {
-                "fencing"
-            } else if options.no_quorum == NoQuorum::Ignore {
-                "nothing"
-            } else {
-                "quorum"
+        let configured = resource.meta("requires");
+        let requirement = configured.and_then(Requirement::parse).unwrap_or_else(|| {
+            let default = self.default_requirement(resource);
+            if let Some(invalid) = configured {
+                let text = format!(
+                    "Resetting 'requires' for {} to '{}' because '{invalid}' is not valid",
+                    resource.id,
+                    default.as_str()
+                );
+                self.reports.config_error("unpack_requires", text);
             }
-        };
-        let word = match word.as_deref() {
-            Some(word @ ("nothing" | "quorum" | "fencing" | "unfencing")) => word,
-            _ => {
-                let default = by_default();
-                if let Some(word) = resource.meta("requires") {
-                    let text = format!(
-                        "Resetting 'requires' for {} to '{default}' because '{word}' is not valid",
-                        resource.id
-                    );
-                    self.reports.config_error("unpack_requires", text);
-                }
-                default
-            }
-        };
-        self.complain_of_requires(rsc, word);
-        let flags = match word {
-            "nothing" => RscFlags::NONE,
-            "fencing" => RscFlags::NEEDS_FENCING,
-            "unfencing" if !device && options.fencing => {
+            default
+        });
+        self.validate_requires(rsc, requirement);
+        let is_device = resource.is(RscFlags::FENCE_DEVICE);
+        let flags = match requirement {
+            Requirement::Nothing => RscFlags::NONE,
+            Requirement::Fencing => RscFlags::NEEDS_FENCING,
+            Requirement::Unfencing if !is_device && self.options.fencing => {
                 RscFlags::NEEDS_FENCING | RscFlags::NEEDS_UNFENCING
             }
-            _ => RscFlags::NEEDS_QUORUM,
+            Requirement::Quorum | Requirement::Unfencing => RscFlags::NEEDS_QUORUM,
         };
         self[rsc].flags.set(flags);
     }
 
-    fn unpack_primitive(&mut self, rsc: RscIdx) -> Result<(), Invalid> {
+    fn default_requirement(&self, resource: &Resource) -> Requirement {
+        let is_connection =
+            resource.kind() == Kind::Primitive && resource.def.is_remote_connection();
+        if resource.is(RscFlags::FENCE_DEVICE) || is_connection {
+            Requirement::Quorum
+        } else if self.options.unfencing {
+            Requirement::Unfencing
+        } else if self.options.fencing {
+            Requirement::Fencing
+        } else if self.options.no_quorum == NoQuorum::Ignore {
+            Requirement::Nothing
+        } else {
+            Requirement::Quorum
+        }
+    }
+
+    fn unpack_primitive(&mut self, rsc: RscIdx) -> Result<(), InvalidResource> {
         let parent = self.uber_parent(rsc);
         let class = self[rsc].def.class().unwrap_or_default().to_owned();
         if !can_be_unique(&class) && self.is_unique_instance(rsc, parent) {
@@ -311,7 +337,7 @@ impl Cluster {
                 self[rsc].id
             );
             self.reports.config_error("native_unpack", text);
-            return Err(Invalid);
+            return Err(InvalidResource);
         }
         Ok(())
     }
@@ -328,7 +354,7 @@ impl Cluster {
         }
     }
 
-    fn unpack_group(&mut self, rsc: RscIdx, instance: Option<&str>) -> Result<(), Invalid> {
+    fn unpack_group(&mut self, rsc: RscIdx, instance: Option<&str>) -> Result<(), InvalidResource> {
         for (name, once) in [("ordered", Once::GroupOrder), ("collocated", Once::GroupColocation)] {
             if self[rsc].meta(name).and_then(parse_boolean) == Some(false) {
                 self.reports.once(once, "set_group_flag", || {
@@ -355,18 +381,18 @@ impl Cluster {
             );
             self.reports.config_warning("group_unpack", text);
             if self.feature_set.ignores_invalid_input() {
-                return Err(Invalid);
+                return Err(InvalidResource);
             }
         }
         Ok(())
     }
 
-    fn unpack_clone(&mut self, rsc: RscIdx) -> Result<(), Invalid> {
+    fn unpack_clone(&mut self, rsc: RscIdx) -> Result<(), InvalidResource> {
         let nodes = i32::try_from(self.nodes.len().max(1)).unwrap_or(i32::MAX);
         let resource = &self[rsc];
         let number = |name: &str, old: &str, default: i32| {
-            let word = resource.meta(name).or_else(|| resource.meta(old));
-            word.map_or(default, |word| int_at_least(Some(word), 0))
+            let value = resource.meta(name).or_else(|| resource.meta(old));
+            value.map_or(default, |value| int_at_least(Some(value), 0))
         };
         let promotable = resource.is(RscFlags::PROMOTABLE);
         let unique = resource.is(RscFlags::UNIQUE);
@@ -381,15 +407,15 @@ impl Cluster {
             clone.promoted_node_max = number("promoted-node-max", "master-node-max", 1);
         }
         if promotable {
-            self.complain_of_masters(rsc);
+            self.warn_of_legacy_limits(rsc);
         }
-        if clone.max > MOST_INSTANCES {
+        if clone.max > MAX_INSTANCES {
             let text = format!(
-                "Limiting clone-max of {} from {} to the maximum of {MOST_INSTANCES}",
+                "Limiting clone-max of {} from {} to the maximum of {MAX_INSTANCES}",
                 resource.id, clone.max
             );
             self.reports.tolerated_error("clone_unpack", text);
-            clone.max = MOST_INSTANCES;
+            clone.max = MAX_INSTANCES;
         }
         if !unique && clone.node_max > 1 {
             let text = format!(
@@ -403,7 +429,7 @@ impl Cluster {
         if resource.def.children.is_empty() {
             let text = format!("{} has nothing to clone", resource.id);
             self.reports.config_error("clone_unpack", text);
-            return Err(Invalid);
+            return Err(InvalidResource);
         }
         let resource = &mut self[rsc];
         resource.variant = Variant::Clone(clone);
@@ -411,19 +437,19 @@ impl Cluster {
             put(&mut resource.meta, "resource-stickiness", "1");
         }
         put(&mut resource.meta, "globally-unique", if unique { "true" } else { "false" });
-        let mut made = 0;
-        // Instances may lower the limit while they are made.
-        while made == 0 || self[rsc].as_clone().is_some_and(|clone| made < clone.max) {
+        let mut count = 0;
+        // Unpacking an instance can lower `clone-max`, if its class cannot be unique.
+        while count == 0 || self[rsc].as_clone().is_some_and(|clone| count < clone.max) {
             self.add_instance(rsc)?;
-            made += 1;
+            count += 1;
         }
         Ok(())
     }
 
-    /// Makes one more instance of a clone.
-    pub(super) fn add_instance(&mut self, clone: RscIdx) -> Result<RscIdx, Invalid> {
-        let Some(data) = self[clone].as_clone().copied() else { return Err(Invalid) };
-        let def = self[clone].def.children.first().map(Arc::clone).ok_or(Invalid)?;
+    /// Adds an instance to a clone. An instance beyond `clone-max` is an orphan.
+    pub(super) fn add_instance(&mut self, clone: RscIdx) -> Result<RscIdx, InvalidResource> {
+        let Some(data) = self[clone].as_clone().copied() else { return Err(InvalidResource) };
+        let def = self[clone].def.children.first().map(Arc::clone).ok_or(InvalidResource)?;
         let instance = self.unpack_resource(&def, Some(&data.total.to_string()), Some(clone))?;
         if let Variant::Clone(data) = &mut self[clone].variant {
             data.total += 1;
@@ -436,11 +462,12 @@ impl Cluster {
         Ok(instance)
     }
 
-    /// Finds the container that a resource says it is in.
-    fn find_container(&mut self, rsc: RscIdx) {
+    /// Links a resource, or each of its descendants, to the container that its meta-attributes
+    /// name.
+    fn link_container(&mut self, rsc: RscIdx) {
         if !self[rsc].children.is_empty() {
             for child in self[rsc].children.clone() {
-                self.find_container(child);
+                self.link_container(child);
             }
             return;
         }
@@ -461,7 +488,7 @@ impl Cluster {
         }
     }
 
-    /// Brings a connection and its node together.
+    /// Links a remote connection to its node.
     pub(super) fn link_remote_node(&mut self, rsc: RscIdx) {
         if !self[rsc].is_remote_node {
             return;
@@ -469,7 +496,7 @@ impl Cluster {
         let Some(node) = self.node_named(&self[rsc].id) else { return };
         self[node].connection = Some(rsc);
         if self[rsc].container.is_none() {
-            self.expect_unseen(node);
+            self.mark_unseen(node);
         } else {
             put(&mut self[node].attrs, "#kind", "container");
         }
@@ -479,16 +506,20 @@ impl Cluster {
 fn is_unique(meta: &Attrs, feature_set: FeatureSet) -> bool {
     let meta = |name| crate::attributes::value(meta, name);
     match meta("globally-unique") {
-        Some(word) => is_true(word),
+        Some(value) => is_true(value),
         None if !feature_set.has_pacemaker_3_defaults() => false,
         None => meta("clone-node-max").and_then(integer).is_some_and(|max| max > 1),
     }
 }
 
-/// `None` means the default.
-fn migration_threshold(word: &str, colours: &HealthScores, feature_set: FeatureSet) -> Option<i32> {
-    match parse_score_with(word, colours) {
-        _ if word.eq_ignore_ascii_case("default") => None,
+/// Parses `migration-threshold`. `None` means that the default applies.
+fn migration_threshold(
+    value: &str,
+    colours: &HealthScores,
+    feature_set: FeatureSet,
+) -> Option<i32> {
+    match parse_score_with(value, colours) {
+        _ if value.eq_ignore_ascii_case("default") => None,
         Some(threshold @ 0..) => Some(threshold),
         _ if feature_set.ignores_invalid_input() => None,
         Some(_) => Some(1),
@@ -496,8 +527,8 @@ fn migration_threshold(word: &str, colours: &HealthScores, feature_set: FeatureS
     }
 }
 
-fn multiply_active(word: Option<&str>) -> MultiplyActive {
-    match word.map(str::to_ascii_lowercase).as_deref() {
+fn multiply_active(value: Option<&str>) -> MultiplyActive {
+    match value.map(str::to_ascii_lowercase).as_deref() {
         Some("stop_only") => MultiplyActive::Stop,
         Some("block") => MultiplyActive::Block,
         Some("stop_unexpected") => MultiplyActive::Unexpected,

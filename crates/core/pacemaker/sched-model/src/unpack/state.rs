@@ -1,4 +1,4 @@
-//! What the history of a resource on a node says of its state.
+//! Unpacks the history of one resource on one node, and applies the resulting state.
 
 use std::sync::Arc;
 
@@ -18,7 +18,8 @@ use crate::reasons::Cause;
 use crate::role::{MultiplyActive, OnFail, Role};
 
 impl Cluster {
-    /// Reads the history of a resource on a node.
+    /// Unpacks an `lrm_resource` element. Returns the resource that it belongs to, which is created
+    /// as an orphan if it is not configured.
     pub(super) fn unpack_rsc_history(
         &mut self,
         node: NodeIdx,
@@ -47,8 +48,8 @@ impl Cluster {
         for entry in &sorted {
             self.unpack_entry(rsc, node, *entry, &mut last_failure, &mut on_fail);
         }
-        self.note_recurring(rsc, node, &sorted);
-        self.settle_state(rsc, node, on_fail);
+        self.add_active_recurring(rsc, node, &sorted);
+        self.apply_state(rsc, node, on_fail);
         self.apply_target_role(rsc);
         self[rsc].role = self[rsc].role.max(saved_role);
         Some(rsc)
@@ -77,7 +78,8 @@ impl Cluster {
         }
     }
 
-    /// The resource that a history is of: an instance that is or could be on the node.
+    /// Finds the resource for a history ID on a node. For an anonymous clone, this chooses an
+    /// instance.
     pub(super) fn find_for_history(&mut self, node: NodeIdx, name: &str) -> Option<RscIdx> {
         let mut rsc = self.find(name).or_else(|| self.add_surplus_instance(name));
         let parent = match rsc {
@@ -127,7 +129,8 @@ impl Cluster {
         bundle.replicas.iter().find(|replica| replica.node == Some(node))?.child
     }
 
-    /// The resource of this name in a clone's instance.
+    /// Finds the resource with this name in a clone instance, which may be a group.
+    #[deprecated = "later:in_instance=find_in_instance"]
     pub fn in_instance(&self, instance: RscIdx, name: &str) -> Option<RscIdx> {
         let resource = &self[instance];
         let in_clone = self[self.uber_parent(instance)].kind() == Kind::Clone;
@@ -137,7 +140,8 @@ impl Cluster {
         resource.children.iter().find_map(|child| self.in_instance(*child, name))
     }
 
-    /// The instance that counts as the one on a node.
+    /// Chooses the instance of an anonymous clone for a node's history: the one that is already
+    /// partly active or pending there, or else the first inactive one, or else a new orphan.
     fn find_anonymous(&mut self, node: NodeIdx, clone: RscIdx, name: &str) -> Option<RscIdx> {
         let (mut found, mut inactive, mut skip_inactive) = (None, None, false);
         for child in self[clone].children.clone() {
@@ -162,11 +166,16 @@ impl Cluster {
             found = inactive;
         }
         let lost = !self[node].online || self[node].unclean;
-        let everywhere = self[clone]
+        let has_instance_per_node = self[clone]
             .as_clone()
             .is_some_and(|data| usize::try_from(data.max).is_ok_and(|max| max == self.nodes.len()));
+        // An instance that does not require fencing may start elsewhere at once, so the history
+        // of a lost node must not use it up.
         let found = found.filter(|rsc| {
-            self[*rsc].is(RscFlags::NEEDS_FENCING) || !lost || self.is_guest(node) || everywhere
+            self[*rsc].is(RscFlags::NEEDS_FENCING)
+                || !lost
+                || self.is_guest(node)
+                || has_instance_per_node
         });
         found.or_else(|| {
             let orphan = self.add_instance(clone).ok()?;
@@ -174,7 +183,7 @@ impl Cluster {
         })
     }
 
-    /// A resource that only the history knows.
+    /// Creates an orphan: a resource that has history but is not configured.
     pub(super) fn add_orphan(&mut self, name: &str, history: &RscHistory) -> Option<RscIdx> {
         let definition = Arc::new(Definition::of_history(name, history));
         let rsc = self.unpack_resource(&definition, None, None).ok()?;
@@ -213,8 +222,9 @@ impl Cluster {
         Some(rsc)
     }
 
-    /// Notes which recurring operations run.
-    fn note_recurring(&mut self, rsc: RscIdx, node: NodeIdx, sorted: &[EntryId]) {
+    /// Creates optional actions for the recurring operations that are active, so that they are not
+    /// scheduled again.
+    fn add_active_recurring(&mut self, rsc: RscIdx, node: NodeIdx, sorted: &[EntryId]) {
         let (start, stop) = self.histories.active_range(sorted);
         if !self[node].online {
             return;
@@ -234,23 +244,25 @@ impl Cluster {
         }
     }
 
-    /// Draws the consequences of a resource's state on a node.
-    fn settle_state(&mut self, rsc: RscIdx, node: NodeIdx, on_fail: OnFail) {
-        self.note_known(rsc, node);
+    /// Applies the role and the `on-fail` response that result from a resource's history on a node.
+    /// This corresponds to upstream's `process_rsc_state`.
+    fn apply_state(&mut self, rsc: RscIdx, node: NodeIdx, on_fail: OnFail) {
+        self.mark_known(rsc, node);
         self.fence_if_lost(rsc, node);
-        let saved = on_fail;
+        let recorded_on_fail = on_fail;
+        // Fencing recovers everything on an unclean node, so no other response is needed.
         let on_fail = if self[node].unclean { OnFail::Ignore } else { on_fail };
-        self.respond(rsc, node, on_fail);
+        self.apply_on_fail(rsc, node, on_fail);
         if self[rsc].is(RscFlags::FAILED)
             && self[rsc].is_remote_node
-            && let Some(own) = self.node_named(&self[rsc].id)
-            && self[own].unclean
+            && let Some(remote_node) = self.node_named(&self[rsc].id)
+            && self[remote_node].unclean
         {
-            self[own].unseen = false;
+            self[remote_node].unseen = false;
         }
         if !matches!(self[rsc].role, Role::Stopped | Role::Unknown) {
             self.log_if_removed(rsc, node);
-            self.add_running(rsc, node, saved != OnFail::Ignore);
+            self.add_running(rsc, node, recorded_on_fail != OnFail::Ignore);
             match on_fail {
                 OnFail::Ignore => {}
                 OnFail::Demote | OnFail::Block => self[rsc].flags.set(RscFlags::FAILED),
@@ -273,7 +285,9 @@ impl Cluster {
         }
     }
 
-    fn note_known(&mut self, rsc: RscIdx, node: NodeIdx) {
+    /// Records that a resource's state on a node is known. For an anonymous instance, that also
+    /// holds for its ancestors.
+    fn mark_known(&mut self, rsc: RscIdx, node: NodeIdx) {
         if self[rsc].role == Role::Unknown {
             return;
         }
@@ -290,7 +304,7 @@ impl Cluster {
     /// [SCHED-57] Whether a deleted resource is on a node that has shut down cleanly, and known on
     /// a node in maintenance. That makes it unmanaged only once that node's history has been read.
     fn was_left_for_maintenance(&self, rsc: RscIdx, node: NodeIdx) -> bool {
-        let knows_it = |other: &NodeIdx| {
+        let has_history = |other: &NodeIdx| {
             self[*other].maintenance
                 && self.histories.of(&self[*other].name, &self[rsc].id).next().is_some()
         };
@@ -298,10 +312,10 @@ impl Cluster {
             && self[rsc].is(RscFlags::REMOVED)
             && !self[node].is_remote()
             && !self[node].unclean
-            && self.node_order.iter().any(knows_it)
+            && self.node_order.iter().any(has_history)
     }
 
-    /// What is active on a node that cannot be reached makes fencing necessary.
+    /// Schedules the fencing of an offline node on which a managed resource is recorded as active.
     pub(super) fn fence_if_lost(&mut self, rsc: RscIdx, node: NodeIdx) {
         let resource = &self[rsc];
         let state = &self[node];
@@ -334,8 +348,8 @@ impl Cluster {
         self.fence_node_for(node, rsc, &reason);
     }
 
-    /// Does what a failure leads to.
-    fn respond(&mut self, rsc: RscIdx, node: NodeIdx, on_fail: OnFail) {
+    /// Applies the `on-fail` response to a failure.
+    fn apply_on_fail(&mut self, rsc: RscIdx, node: NodeIdx, on_fail: OnFail) {
         const FAILED: RscFlags = RscFlags::FAILED.with(RscFlags::STOP_IF_FAILED);
         let active = !matches!(self[rsc].role, Role::Stopped | Role::Unknown);
         match on_fail {
@@ -394,11 +408,11 @@ impl Cluster {
     fn reset_remote(&mut self, rsc: RscIdx, node: NodeIdx) {
         if self.options.fencing
             && self[rsc].is_remote_node
-            && let Some(own) = self.node_named(&self[rsc].id)
-            && self.is_remote_node(own)
-            && !self[own].remote_was_fenced
+            && let Some(remote_node) = self.node_named(&self[rsc].id)
+            && self.is_remote_node(remote_node)
+            && !self[remote_node].remote_was_fenced
         {
-            self.fence_node(own, "remote connection is unrecoverable", false);
+            self.fence_node(remote_node, "remote connection is unrecoverable", false);
         }
         if self[rsc].role > Role::Stopped {
             self.task_action(rsc, Task::Stop, Some(node), false);
@@ -428,7 +442,7 @@ impl Cluster {
         });
     }
 
-    /// Notes that a resource is active on a node.
+    /// Records that a resource is active on a node, and so are its ancestors.
     pub(super) fn add_running(&mut self, rsc: RscIdx, node: NodeIdx, failed: bool) {
         if self[rsc].running_on.contains(&node) {
             return;
@@ -460,13 +474,15 @@ impl Cluster {
             && self.active_count(rsc) > 1
             && !self.is_only_migrating(rsc)
         {
-            self.note_multiply_active(rsc);
+            self.apply_multiple_active(rsc);
         }
         if let Some(parent) = self[rsc].parent {
             self.add_running(parent, node, false);
         }
     }
 
+    /// Adds a resource's priority to its node, and to a guest node's host, for
+    /// `priority-fencing-delay`. A promoted instance counts one more.
     fn add_priority(&mut self, rsc: RscIdx, node: NodeIdx, failed: bool) {
         let resource = &self[rsc];
         if resource.priority == 0 || failed {
@@ -481,7 +497,7 @@ impl Cluster {
         }
     }
 
-    fn note_multiply_active(&mut self, rsc: RscIdx) {
+    fn apply_multiple_active(&mut self, rsc: RscIdx) {
         let block = |resource: &mut crate::resource::Resource| {
             resource.flags.clear(RscFlags::MANAGED);
             resource.flags.set(RscFlags::BLOCKED);
@@ -500,8 +516,8 @@ impl Cluster {
             MultiplyActive::Block => {
                 block(&mut self[rsc]);
                 let Some(parent) = self[rsc].parent else { return };
-                let together = matches!(self[parent].kind(), Kind::Group | Kind::Bundle);
-                if together && self[parent].multiply_active == MultiplyActive::Block {
+                let is_group_or_bundle = matches!(self[parent].kind(), Kind::Group | Kind::Bundle);
+                if is_group_or_bundle && self[parent].multiply_active == MultiplyActive::Block {
                     for child in self[parent].children.clone() {
                         block(&mut self[child]);
                     }
@@ -511,7 +527,7 @@ impl Cluster {
         }
     }
 
-    /// A table that forbids all nodes.
+    /// A table of allowed nodes in which every node is banned.
     pub(super) fn banned_everywhere(&self) -> NodeTable {
         let mut table = NodeTable::default();
         for node in &self.node_order {

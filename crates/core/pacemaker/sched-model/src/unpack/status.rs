@@ -1,4 +1,4 @@
-//! The status section: tickets, nodes, and what was done on them.
+//! Unpacks the status section: tickets, node states, and the resource history of each node.
 
 use std::sync::Arc;
 
@@ -20,10 +20,12 @@ impl Cluster {
         for at in 0..self.histories.states.len() {
             self.unpack_node_state(at);
         }
-        // What is active on remote nodes depends on where their connections are.
+        // A remote node's history can be unpacked only after that of its connection, so repeat
+        // until nothing changes. With fencing enabled, the remaining nodes are unpacked afterwards.
         while self.unpack_histories(false) || self.unpack_claims() {}
         self.unpack_histories(self.options.fencing);
         self.unpack_claims();
+        debug_assert!(self.unread_claims.is_empty(), "every claim is unpacked");
         for container in std::mem::take(&mut self.stop_needed).into_iter().rev() {
             if let Some(node) = self.current_node(container) {
                 self.task_action(container, Task::Stop, Some(node), false);
@@ -81,14 +83,14 @@ impl Cluster {
             self.reports.notice("unpack_node_state", text);
             return;
         };
-        let state = state.clone_head();
+        let state = state.clone_without_history();
         if self[node].is_remote() {
             let fenced = int_at_least(state.attr("node_fenced"), 0) != 0;
             self[node].remote_was_fenced = fenced;
             return;
         }
         self.add_node_attrs(node, &state.transient, &state.utilization, true);
-        self.read_wishes(node);
+        self.read_standby_and_maintenance(node);
         let discovery = self.own_attr(node, "resource-discovery-enabled");
         if discovery.is_some() && !is_true(discovery) {
             let text = format!(
@@ -124,8 +126,8 @@ impl Cluster {
         self.reports.info("determine_online_status", || format!("{} is {state}", node.name));
     }
 
-    /// Standby and maintenance, as a node's attributes ask for them.
-    fn read_wishes(&mut self, node: NodeIdx) {
+    /// Reads the node attributes `standby` and `maintenance`.
+    fn read_standby_and_maintenance(&mut self, node: NodeIdx) {
         if is_true(self.own_attr(node, "standby")) {
             self[node].standby = true;
             self.reports.info("unpack_transient_attributes", || {
@@ -140,19 +142,20 @@ impl Cluster {
         }
     }
 
-    /// Reads the history of all nodes whose turn it is; says whether there were any.
-    fn unpack_histories(&mut self, fence: bool) -> bool {
+    /// Unpacks the history of every node that is ready for it, or of all remaining nodes if `force`
+    /// is true. Returns whether any was unpacked.
+    fn unpack_histories(&mut self, force: bool) -> bool {
         let mut any = false;
         for at in 0..self.histories.states.len() {
             let state = &self.histories.states[at];
             let (Some(id), Some(name)) = (&state.id, &state.name) else { continue };
             let Some(node) = self.node_with(id, Some(name)) else { continue };
-            if self[node].unpacked || !(fence || self.history_counts(node)) {
+            if self[node].unpacked || !(force || self.is_ready_to_unpack(node)) {
                 continue;
             }
             if self[node].is_remote() {
                 self.determine_remote_online(node);
-                let state = self.histories.states[at].clone_head();
+                let state = self.histories.states[at].clone_without_history();
                 self.read_remote_attrs(node, &state);
             }
             self[node].unpacked = true;
@@ -175,8 +178,9 @@ impl Cluster {
         hosts.all(|node| self[node].unpacked) || mutant::active("SCHED-32/remove")
     }
 
-    /// Whether the history of a node says something by now.
-    fn history_counts(&self, node: NodeIdx) -> bool {
+    /// Whether a node's history can be unpacked yet. A remote or guest node needs an active
+    /// connection, and an offline cluster node is skipped without fencing or shutdown locks.
+    fn is_ready_to_unpack(&self, node: NodeIdx) -> bool {
         let options = &self.options;
         let started = |role: Role| role == Role::Started;
         if let Some(container) = self.guest_container(node) {
@@ -192,8 +196,8 @@ impl Cluster {
     }
 
     fn read_remote_attrs(&mut self, node: NodeIdx, state: &NodeState) {
-        let told = int_at_least(state.attr("node_in_maintenance"), 0) != 0;
-        self[node].remote_maintenance = told;
+        let in_maintenance = int_at_least(state.attr("node_in_maintenance"), 0) != 0;
+        self[node].remote_maintenance = in_maintenance;
         if !self[node].remote_requires_reset {
             self[node].unclean = false;
             self[node].unseen = false;
@@ -202,24 +206,24 @@ impl Cluster {
         if self.shutdown_requested(node) {
             self[node].shutdown = true;
         }
-        self.read_wishes(node);
+        self.read_standby_and_maintenance(node);
         let connection = self[node].connection;
         if connection.is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED)) {
             self[node].maintenance = true;
         }
-        let wish = self.own_attr(node, "resource-discovery-enabled");
-        let disabled = wish.is_some() && !is_true(wish);
+        let discovery = self.own_attr(node, "resource-discovery-enabled");
+        let disabled = discovery.is_some() && !is_true(discovery);
         if disabled {
-            self.complain_of_discovery(node);
+            self.warn_of_discovery_attr(node);
         }
         if disabled && (!self.is_remote_node(node) || self.options.fencing) {
             self[node].discovery_enabled = false;
         }
     }
 
-    fn complain_of_discovery(&self, node: NodeIdx) {
-        const PLACE: &str = "unpack_handle_remote_attrs";
-        self.reports.once(Once::DiscoveryEnabled, PLACE, || {
+    fn warn_of_discovery_attr(&self, node: NodeIdx) {
+        const FUNCTION: &str = "unpack_handle_remote_attrs";
+        self.reports.once(Once::DiscoveryEnabled, FUNCTION, || {
             "Support for the resource-discovery-enabled node attribute is deprecated and will be \
              removed (and behave as 'true') in a future release."
                 .into()
@@ -230,14 +234,14 @@ impl Cluster {
                  fencing is disabled",
                 self[node].name
             );
-            self.reports.tolerated_warning(PLACE, text);
+            self.reports.tolerated_warning(FUNCTION, text);
         }
     }
 
     fn unpack_node_history(&mut self, node: NodeIdx, at: usize) {
         let mut orphaned_filler = false;
-        for place in 0..self.histories.states[at].resources.len() {
-            let history = self.histories.states[at].resources[place].clone();
+        for position in 0..self.histories.states[at].resources.len() {
+            let history = self.histories.states[at].resources[position].clone();
             if history.owes_notifications {
                 self.owed_notifications.push((node, history.clone()));
             }
@@ -252,10 +256,10 @@ impl Cluster {
         }
     }
 
-    /// Brings removed resources back to the containers that they were in.
+    /// Links orphans to the containers that their history names.
     fn link_orphaned_fillers(&mut self, at: usize) {
-        for place in 0..self.histories.states[at].resources.len() {
-            let history = &self.histories.states[at].resources[place];
+        for position in 0..self.histories.states[at].resources.len() {
+            let history = &self.histories.states[at].resources[position];
             let (Some(container), Some(id)) = (history.attr("container"), &history.id) else {
                 continue;
             };
@@ -271,8 +275,8 @@ impl Cluster {
 }
 
 impl NodeState {
-    /// The state without the history of resources.
-    fn clone_head(&self) -> Self {
+    /// A copy without the resource histories.
+    fn clone_without_history(&self) -> Self {
         Self {
             id: self.id.clone(),
             name: self.name.clone(),
