@@ -1,4 +1,4 @@
-//! The graph as data.
+//! The data model of a transition graph.
 
 use std::sync::Arc;
 
@@ -7,22 +7,23 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::interval::interval_ms;
 use pcmk_types::number::integer;
 
-/// Texts are shared: the same names stand in many places.
+/// A shared string. The same names occur in many actions.
+#[deprecated = "later:Text=SharedStr"]
 pub type Text = Arc<str>;
 
-/// A transition: what must be done to bring the cluster to what it should be.
+/// A transition: the actions that bring the cluster to the scheduled state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Graph {
-    /// What holds for the whole of it.
     pub settings: Settings,
-    /// In the order of their numbers.
+    /// Ordered by ID.
     pub synapses: Vec<Synapse>,
 }
 
-/// What stands on top of a graph; options as the configuration writes them.
+/// The attributes of the `transition_graph` element. Options are kept as they are written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Settings=GraphSettings"]
 pub struct Settings {
-    /// Number of the transition.
+    /// The transition's number.
     pub id: u32,
     /// Option `cluster-delay`.
     pub cluster_delay: Text,
@@ -36,181 +37,177 @@ pub struct Settings {
     pub failed_start_offset: Option<Text>,
     /// Option `batch-limit`.
     pub batch_limit: Option<Text>,
-    /// Option `migration-limit`, where it limits.
+    /// Option `migration-limit`, if it is a limit.
     pub migration_limit: Option<Text>,
-    /// When the scheduler must run again at the latest, in seconds since 1970.
+    /// When the scheduler must run again at the latest, in seconds since the epoch.
     pub recheck_by: Option<i64>,
 }
 
 impl Settings {
-    /// How long a message may take: added to the timeout of each action.
+    /// The allowance for network delay, which is added to each action's timeout.
     pub fn network_delay_ms(&self) -> u32 {
         interval_ms(&self.cluster_delay).unwrap_or(0)
     }
 
-    /// How long fencing may take.
+    /// The fencing timeout, which defaults to `cluster-delay`.
     pub fn fencing_timeout_ms(&self) -> u32 {
         self.stonith_timeout
             .as_ref()
             .map_or_else(|| self.network_delay_ms(), |timeout| interval_ms(timeout).unwrap_or(0))
     }
 
-    /// How many synapses may be under way at once: 0 is for the executor to
-    /// say, -1 is no limit.
+    /// The maximum number of synapses in flight. 0 leaves the limit to the controller's throttling,
+    /// and -1 means no limit.
     pub fn batch_limit(&self) -> i32 {
-        self.batch_limit.as_deref().and_then(number).map_or(0, |limit| limit.max(-1))
+        self.batch_limit.as_deref().and_then(parse_i32).map_or(0, |limit| limit.max(-1))
     }
 
-    /// How many migrations a node may take part in at once; no limit below 1.
+    /// The maximum number of concurrent migrations on a node. A value below 1 means no limit.
     pub fn migration_limit(&self) -> i32 {
-        self.migration_limit.as_deref().and_then(number).unwrap_or(-1)
+        self.migration_limit.as_deref().and_then(parse_i32).unwrap_or(-1)
     }
 }
 
-/// Actions with what they wait for.
+/// A node of the graph: actions, and the inputs that they wait for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Synapse {
-    /// Its number.
     pub id: u32,
-    /// What is below the priority of an abort is not begun any more. Not below 0.
+    /// After an abort with a higher priority, the synapse does not fire. This is never negative.
     pub priority: i32,
-    /// Usually one.
+    /// Usually a single action.
     pub actions: Vec<Action>,
-    /// All must be confirmed.
+    /// The synapse fires when all of these are confirmed.
     pub inputs: Vec<Input>,
 }
 
-/// What a synapse waits for.
+/// An action that a synapse waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Input=SynapseInput"]
 pub enum Input {
-    /// An action of this graph by its number.
+    /// The ID of an action in this graph.
     Action(u32),
-    /// An action that is not in this graph, or is written otherwise there.
+    /// An action that is not in this graph, or whose attributes there differ from these.
+    #[deprecated = "later:Other=Inline"]
     Other(Box<Header>),
 }
 
-/// Who carries an action out.
+/// The kind of an action, which determines the daemon that executes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Kind=ActionKind"]
 pub enum Kind {
-    /// The executor of a node, for a resource.
+    /// `rsc_op`: a resource operation, run by a node's executor.
     Resource,
-    /// Nobody: a point in time.
+    /// `pseudo_event`: exists only for ordering, and completes immediately.
     Pseudo,
-    /// The controller or the fencer.
+    /// `crm_event`: run by a controller or by the fencer.
     Cluster,
 }
 
-/// What names an action, also where others wait for it.
+/// The attributes that identify an action. The inputs that refer to the action repeat them.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Header=ActionHeader"]
 pub struct Header {
-    /// Who carries it out.
     pub kind: Kind,
-    /// `cib` for what only changes the CIB.
+    /// `cib` for an action that only changes the CIB.
     pub mode: Option<Text>,
-    /// Its number, from 1.
+    /// The action's ID, counted from 1.
     pub id: u32,
-    /// What is done: `start`, `monitor`, `stonith`, ...
+    /// The task, such as `start`, `monitor` or `stonith`.
     pub operation: Task,
-    /// Resource, operation and interval.
+    /// The operation key, such as `web_monitor_10000`.
     pub key: Text,
-    /// The key with the name of a clone's instance.
+    /// The operation key with the instance number, for an anonymous clone instance.
     pub internal_key: Option<Text>,
-    /// Where.
+    /// The node that the action applies to.
     pub node: Option<Place>,
-    /// The cluster node that a remote node is reached through.
+    /// For an action on a remote node, the cluster node that hosts the connection.
     pub router: Option<Text>,
 }
 
-/// A node.
+/// The node that an action applies to.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Place=TargetNode"]
 pub struct Place {
-    /// Its name.
     pub name: Text,
-    /// Its id in the CIB.
+    /// The node's ID in the CIB.
     pub uuid: Text,
 }
 
-/// An action with all that carrying it out needs.
+/// An action with everything that is needed to execute it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Action {
-    /// What names it.
     pub header: Header,
-    /// Since when the resource is kept for a node that shuts down, in seconds
-    /// since 1970.
+    /// When the resource's shutdown lock began, in seconds since the epoch.
     pub shutdown_lock: Option<i64>,
-    /// The resource that something is done to.
     pub resource: Option<Resource>,
     /// Parameters and meta-attributes (`CRM_meta_...`), by name.
     pub attributes: Vec<(Text, Text)>,
-    /// Parameters whose names begin with a digit.
+    /// Parameters whose names begin with a digit, and so cannot be XML attributes.
     pub parameters: Vec<(Text, Text)>,
-    /// Ids of nodes that are down afterwards.
+    /// The IDs of the nodes that are expected to be down after the action.
     pub downed: Vec<Text>,
-    /// Ids of remote nodes, and whether they are in maintenance.
+    /// The IDs of remote nodes whose maintenance mode changes, each with the new value.
     pub maintenance: Option<Vec<(Text, bool)>>,
 }
 
-/// A resource as an action names it.
+/// The resource of an action, and its agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Resource=ActionResource"]
 pub struct Resource {
-    /// Name of its element: `primitive`.
+    /// The XML element's name, usually `primitive`.
     pub element: Text,
-    /// The name to use.
+    /// The ID under which the executor and the history know the resource.
     pub id: Text,
-    /// The name of the instance.
+    /// The other form of a clone instance's ID, with or without the instance number.
     pub long_id: Option<Text>,
-    /// Standard of the agent.
     pub class: Option<Text>,
-    /// Provider of the agent.
     pub provider: Option<Text>,
-    /// Type of the agent.
+    /// The agent's type, such as `IPaddr2`.
     pub agent: Option<Text>,
 }
 
 impl Action {
-    /// A parameter.
     pub fn attribute(&self, name: &str) -> Option<&str> {
         let all = self.attributes.iter().chain(&self.parameters);
-        all.rev().find(|(known, _)| **known == *name).map(|(_, value)| &**value)
+        all.rev().find(|(key, _)| **key == *name).map(|(_, value)| &**value)
     }
 
-    /// A meta-attribute by its name in the configuration.
+    /// A meta-attribute by its name in the configuration, such as `start-delay`.
     pub fn meta(&self, name: &str) -> Option<&str> {
         let wanted = || name.bytes().map(|byte| if byte == b'-' { b'_' } else { byte });
-        let is_wanted = |known: &str| {
-            let rest = known.strip_prefix("CRM_meta_");
+        let is_wanted = |key: &str| {
+            let rest = key.strip_prefix("CRM_meta_");
             rest.is_some_and(|rest| rest.len() == name.len() && rest.bytes().eq(wanted()))
         };
         let all = self.attributes.iter().chain(&self.parameters);
-        all.rev().find(|(known, _)| is_wanted(known)).map(|(_, value)| &**value)
+        all.rev().find(|(key, _)| is_wanted(key)).map(|(_, value)| &**value)
     }
 
-    /// Whether this is a probe.
     pub fn is_probe(&self) -> bool {
         self.header.operation == Task::Monitor && self.interval_ms() == 0
     }
 
-    /// How long it may take, its delay included.
+    /// The action's timeout plus its `start-delay`.
     pub fn timeout_ms(&self) -> u64 {
-        let amount = |name| self.meta(name).and_then(number).unwrap_or(0).max(0);
+        let amount = |name| self.meta(name).and_then(parse_i32).unwrap_or(0).max(0);
         let amount = |name| u64::from(amount(name).unsigned_abs());
         amount("timeout") + amount("start-delay")
     }
 
-    /// Its interval; 0 where it is done once.
+    /// The interval, or 0 if the action does not recur.
     pub fn interval_ms(&self) -> u32 {
         let text = self.meta("interval").unwrap_or_default();
         integer(text).and_then(|interval| u32::try_from(interval).ok()).unwrap_or(0)
     }
 
-    /// Whether what waits for it goes on when it fails. An old setting.
+    /// The deprecated meta-attribute `can_fail`: whether a failure is treated as a success.
     pub fn can_fail(&self) -> bool {
         is_true(self.meta("can_fail"))
     }
 }
 
-/// A number at the beginning of a text, between the bounds of 32 bits.
-pub(crate) fn number(text: &str) -> Option<i32> {
-    let number = integer(text)?;
-    Some(i32::try_from(number).unwrap_or(if number < 0 { i32::MIN } else { i32::MAX }))
+/// Parses the integer at the start of `text`, saturating at the bounds of `i32`.
+pub(crate) fn parse_i32(text: &str) -> Option<i32> {
+    let value = integer(text)?;
+    Some(i32::try_from(value).unwrap_or(if value < 0 { i32::MIN } else { i32::MAX }))
 }

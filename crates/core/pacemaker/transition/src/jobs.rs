@@ -1,23 +1,25 @@
-//! How much a node has to do at once.
+//! [TRANS-18] The limits on concurrent actions and migrations for each node.
 
 use std::collections::BTreeMap;
 
 use crate::graph::{Action, Kind, Text};
 
-/// Actions under way, by the cluster node that does them. Actions on a remote
-/// node count for the node that it is reached through, migrations for both ends.
+/// Counts the resource actions in flight on each cluster node. An action on a remote node counts
+/// for the host of its connection, and a migration for both its source and its target.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Jobs(BTreeMap<Text, Count>);
+#[deprecated = "later:Jobs=JobCounts"]
+pub struct Jobs(BTreeMap<Text, NodeJobs>);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Count {
-    all: u32,
+struct NodeJobs {
+    total: u32,
     migrations: u32,
 }
 
 impl Jobs {
-    /// Whether a node may take an action on: with less than `limit` of the node
-    /// under way, and less migrations than `migration_limit` (none below 1).
+    /// Whether an action may be initiated. Each node that it counts for must be below its `limit`,
+    /// and for a migration also below `migration_limit`, if that is at least 1.
+    #[deprecated = "later:allow=allows"]
     pub fn allow(
         &self,
         action: &Action,
@@ -26,34 +28,36 @@ impl Jobs {
     ) -> bool {
         let migration_limit = u32::try_from(migration_limit).ok().filter(|limit| *limit > 0);
         let migrates = is_migration(action);
-        places(action).into_iter().all(|node| {
+        counted_nodes(action).into_iter().all(|node| {
             let count = self.0.get(node).copied().unwrap_or_default();
-            let free = migration_limit.is_none_or(|limit| count.migrations < limit);
-            count.all < limit(node) && (free || !migrates)
+            let has_migration_slot = migration_limit.is_none_or(|limit| count.migrations < limit);
+            count.total < limit(node) && (has_migration_slot || !migrates)
         })
     }
 
     /// How many actions are pending on a node.
     pub fn pending_on(&self, node: &str) -> u32 {
-        self.0.get(node).map_or(0, |count| count.all)
+        self.0.get(node).map_or(0, |count| count.total)
     }
 
-    /// An action was sent.
+    /// Counts an action that has been initiated.
+    #[deprecated = "later:begun=on_initiated"]
     pub fn begun(&mut self, action: &Action) {
         let migrates = counts_as_migration(action);
-        for node in places(action) {
+        for node in counted_nodes(action) {
             let count = self.0.entry(Text::from(node)).or_default();
-            count.all += 1;
+            count.total += 1;
             count.migrations += u32::from(migrates);
         }
     }
 
-    /// An action that was sent has been confirmed.
+    /// Stops counting an action that has been confirmed.
+    #[deprecated = "later:ended=on_confirmed"]
     pub fn ended(&mut self, action: &Action) {
         let migrates = counts_as_migration(action);
-        for node in places(action) {
+        for node in counted_nodes(action) {
             if let Some(count) = self.0.get_mut(node) {
-                count.all = count.all.saturating_sub(1);
+                count.total = count.total.saturating_sub(1);
                 count.migrations = count.migrations.saturating_sub(u32::from(migrates));
             }
         }
@@ -68,8 +72,8 @@ fn counts_as_migration(action: &Action) -> bool {
     is_migration(action) && action.header.router.is_none()
 }
 
-/// The nodes that have the work; of what is not done to resources none.
-pub(crate) fn places(action: &Action) -> Vec<&str> {
+/// The cluster nodes that an action counts for. Only resource actions count.
+pub(crate) fn counted_nodes(action: &Action) -> Vec<&str> {
     let header = &action.header;
     if header.kind != Kind::Resource {
         return Vec::new();

@@ -1,11 +1,10 @@
-//! Transition graphs: what is to be done, and what must be done before it.
+//! Transition graphs: their data model, their XML and their execution.
 //!
-//! The scheduler writes a [`Graph`], the controller and the simulator walk it
-//! ([`Walk`]): a synapse is carried out when all that it waits for is confirmed.
-//! Nothing here decides anything or talks to anybody; what carries the actions
-//! out is the caller's ([`Executor`]).
+//! The scheduler produces a [`Graph`]. The controller and `crm_simulate` execute it with a
+//! [`GraphExecution`], which fires each synapse once all of its inputs are confirmed. The crate
+//! does no I/O: the caller's [`Executor`] initiates the actions.
 //!
-//! The XML is that of Pacemaker 2.1.9, byte by byte (`docs/spec/transition.md`).
+//! The XML is byte for byte that of Pacemaker 2.1.9 (`docs/spec/transition.md`).
 
 mod graph;
 mod jobs;
@@ -19,5 +18,5 @@ pub use jobs::Jobs;
 pub use read::ReadError;
 pub use walk::{ActionIx, Executor, Initiated, Next, Pass, Progress, Walk};
 
-/// The mutations of the specification.
+/// The mutants of the safety rules in the specification.
 pub const MUTANTS: &[&str] = &["TRANS-11/remove", "TRANS-11/weaken"];

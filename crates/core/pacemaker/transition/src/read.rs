@@ -1,47 +1,42 @@
-//! Graphs from XML.
+//! Parses a transition graph from XML.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use ha_xml::NodeRef;
 use pcmk_types::number::integer;
 
 use crate::graph::{
-    Action, Graph, Header, Input, Kind, Place, Resource, Settings, Synapse, Text, number,
+    Action, Graph, Header, Input, Kind, Place, Resource, Settings, Synapse, Text, parse_i32,
 };
 
-/// Why something is no graph.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReadError(String);
-
-impl fmt::Display for ReadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "invalid transition graph: {}", self.0)
-    }
+/// [TRANS-2] The reason why a transition graph is rejected.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ReadError {
+    #[error("invalid transition graph: {element} has no {attribute}")]
+    MissingAttribute { element: String, attribute: &'static str },
+    #[error("invalid transition graph: a synapse has no valid id")]
+    InvalidSynapseId,
 }
 
-impl std::error::Error for ReadError {}
-
 impl Graph {
-    /// Reads `transition_graph`. Actions without a number or of an unknown kind
-    /// are passed over, as in the reference; attributes and elements that a
-    /// graph has not are as well.
+    /// Parses a `transition_graph` element. As upstream does, this skips actions without an ID or
+    /// of an unknown kind, and unknown attributes and elements.
     ///
     /// # Errors
-    /// The number of the transition, of a synapse or the delay is missing.
+    /// `transition_id`, `cluster-delay` or the ID of a synapse is missing.
     pub fn read(element: NodeRef<'_>) -> Result<Self, ReadError> {
-        let mut texts = Texts::default();
-        let settings = texts.settings(element)?;
+        let mut reader = GraphReader::default();
+        let settings = reader.settings(element)?;
         let synapses = element.elements().filter(|child| child.is("synapse"));
         let synapses: Result<Vec<Synapse>, ReadError> =
-            synapses.map(|synapse| texts.synapse(synapse)).collect();
+            synapses.map(|synapse| reader.synapse(synapse)).collect();
         let mut graph = Self { settings, synapses: synapses? };
-        graph.tie_inputs();
+        graph.resolve_inputs();
         Ok(graph)
     }
 
-    /// Inputs that are written as the action itself become its number.
-    fn tie_inputs(&mut self) {
+    /// Replaces each input that exactly repeats an action's header with that action's ID.
+    fn resolve_inputs(&mut self) {
         let mut headers = BTreeMap::new();
         for action in self.synapses.iter().flat_map(|synapse| &synapse.actions) {
             headers.entry(action.header.id).or_insert_with(|| action.header.clone());
@@ -56,14 +51,14 @@ impl Graph {
     }
 }
 
-/// The same texts stand in many places and are kept once.
+/// Parses the parts of a graph, and allocates each distinct string only once.
 #[derive(Default)]
-struct Texts(BTreeSet<Text>);
+struct GraphReader(BTreeSet<Text>);
 
-impl Texts {
+impl GraphReader {
     fn text(&mut self, text: &str) -> Text {
-        if let Some(known) = self.0.get(text) {
-            return known.clone();
+        if let Some(existing) = self.0.get(text) {
+            return existing.clone();
         }
         let new = Text::from(text);
         self.0.insert(new.clone());
@@ -75,10 +70,13 @@ impl Texts {
     }
 
     fn settings(&mut self, element: NodeRef<'_>) -> Result<Settings, ReadError> {
-        let missing = |name: &str| ReadError(format!("{} has no {name}", element.name()));
+        let missing = |attribute| ReadError::MissingAttribute {
+            element: element.name().to_owned(),
+            attribute,
+        };
         let id = element.attr("transition_id").ok_or_else(|| missing("transition_id"))?;
         Ok(Settings {
-            id: number(id).unwrap_or(1).max(0).unsigned_abs(),
+            id: parse_i32(id).unwrap_or(1).max(0).unsigned_abs(),
             cluster_delay: self
                 .attr(element, "cluster-delay")
                 .ok_or_else(|| missing("cluster-delay"))?,
@@ -96,20 +94,21 @@ impl Texts {
 
     fn synapse(&mut self, element: NodeRef<'_>) -> Result<Synapse, ReadError> {
         let id = element.attr("id").and_then(integer).and_then(|id| u32::try_from(id).ok());
-        let id = id.ok_or_else(|| ReadError("a synapse has no valid id".to_string()))?;
-        let sets = within(element, "action_set");
+        let id = id.ok_or(ReadError::InvalidSynapseId)?;
+        let sets = children_named(element, "action_set");
         let actions = sets.flat_map(NodeRef::elements);
         let actions = actions.filter_map(|action| self.action(action)).collect();
-        let triggers = within(element, "inputs").flat_map(|inputs| within(inputs, "trigger"));
+        let triggers =
+            children_named(element, "inputs").flat_map(|inputs| children_named(inputs, "trigger"));
         let inputs = triggers.flat_map(NodeRef::elements).filter_map(|input| self.header(input));
         let inputs = inputs.map(|header| Input::Other(Box::new(header))).collect();
-        let priority = element.attr("priority").and_then(number).unwrap_or(0).max(0);
+        let priority = element.attr("priority").and_then(parse_i32).unwrap_or(0).max(0);
         Ok(Synapse { id, priority, actions, inputs })
     }
 
     fn header(&mut self, element: NodeRef<'_>) -> Option<Header> {
         let kind = Kind::of_element(element.name())?;
-        let id = u32::try_from(number(element.attr("id")?)?).ok()?;
+        let id = u32::try_from(parse_i32(element.attr("id")?)?).ok()?;
         let uuid = self.attr(element, "on_node_uuid").unwrap_or_default();
         let node = self.attr(element, "on_node").map(|name| Place { name, uuid });
         Some(Header {
@@ -144,8 +143,8 @@ impl Texts {
                 }
                 "maintenance" => {
                     let nodes = child.elements().filter_map(|node| {
-                        let within = node.attr("node_in_maintenance") == Some("1");
-                        self.attr(node, "id").map(|id| (id, within))
+                        let in_maintenance = node.attr("node_in_maintenance") == Some("1");
+                        self.attr(node, "id").map(|id| (id, in_maintenance))
                     });
                     action.maintenance = Some(nodes.collect());
                 }
@@ -178,7 +177,10 @@ impl Texts {
     }
 }
 
-fn within<'d>(element: NodeRef<'d>, name: &'static str) -> impl Iterator<Item = NodeRef<'d>> {
+fn children_named<'d>(
+    element: NodeRef<'d>,
+    name: &'static str,
+) -> impl Iterator<Item = NodeRef<'d>> {
     element.elements().filter(move |child| child.is(name))
 }
 
@@ -189,7 +191,7 @@ impl Kind {
             .find(|kind| kind.element() == name)
     }
 
-    /// The name of its element.
+    /// The name of the XML element for this kind of action.
     pub(crate) fn element(self) -> &'static str {
         match self {
             Self::Resource => "rsc_op",

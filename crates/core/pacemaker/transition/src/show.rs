@@ -1,4 +1,4 @@
-//! A walk for people, as the reference logs it.
+//! Formats the state of a transition for the log, as upstream does.
 
 use std::fmt::Write;
 
@@ -6,8 +6,9 @@ use crate::graph::{Kind, Synapse};
 use crate::walk::{Pass, Progress, Walk};
 
 impl Walk {
-    /// Every action with how it stands and what it waits for, and every input
-    /// that is not in the graph; a line each.
+    /// One line for each action, with its state and its unconfirmed inputs, and one for each input
+    /// that is not in the graph.
+    #[deprecated = "later:lines=log_lines"]
     pub fn lines(&self) -> Vec<String> {
         let settings = &self.graph().settings;
         let synapses = &self.graph().synapses;
@@ -28,35 +29,35 @@ impl Walk {
     }
 
     fn synapse_lines(&self, index: usize, synapse: &Synapse, lines: &mut Vec<String>) {
-        let begun = self.has_begun(index);
-        let waits = self.waiting(index, synapse).filter(|_| !begun);
+        let has_fired = self.has_fired(index);
+        let waits = self.waiting(index, synapse).filter(|_| !has_fired);
         let waits = waits.unwrap_or_else(|| "none".to_string());
         for action in &synapse.actions {
             let header = &action.header;
             let kind = kind_name(header.kind);
-            let what = format!("{} {kind} op {}", self.synapse_state(index), header.key);
-            let place = header.node.as_ref();
-            let place = place.map_or(String::new(), |place| format!(" on {}", place.name));
-            let mut line = format!("[Action {:>4}]: {what:<50}{place}", header.id);
+            let description = format!("{} {kind} op {}", self.synapse_state(index), header.key);
+            let node = header.node.as_ref();
+            let node = node.map_or(String::new(), |node| format!(" on {}", node.name));
+            let mut line = format!("[Action {:>4}]: {description:<50}{node}", header.id);
             let _ = write!(line, " (priority: {}, waiting: {waits})", synapse.priority);
             lines.push(line);
         }
-        for input in synapse.inputs.iter().filter(|_| !begun) {
+        for input in synapse.inputs.iter().filter(|_| !has_fired) {
             if let crate::Input::Other(header) = input
                 && self.find(header.id).is_none()
             {
-                let place = header.node.as_ref();
-                let place = place.map_or(String::new(), |place| format!(" on {}", place.name));
+                let node = header.node.as_ref();
+                let node = node.map_or(String::new(), |node| format!(" on {}", node.name));
                 let kind = kind_name(header.kind);
                 lines.push(format!(
-                    " * [Input {:>2}]: Unresolved dependency {kind} op {}{place}",
+                    " * [Input {:>2}]: Unresolved dependency {kind} op {}{node}",
                     header.id, header.key
                 ));
             }
         }
     }
 
-    /// The numbers of the actions in the graph that a synapse waits for.
+    /// The IDs of the graph's actions that a synapse is waiting for.
     fn waiting(&self, index: usize, synapse: &Synapse) -> Option<String> {
         let ids = synapse.inputs.iter().map(crate::Input::id);
         let ids = ids.filter(|id| self.waits_for(index, *id) && self.find(*id).is_some());
@@ -64,7 +65,7 @@ impl Walk {
         (!ids.is_empty()).then(|| ids.join(" "))
     }
 
-    /// How a pass ended, for the log. `source` is the file of the input.
+    /// The log line that summarizes a pass. `source` is the file name of the scheduler input.
     pub fn summary(&self, pass: Pass, progress: Progress, source: &str) -> String {
         let status = match pass {
             Pass::Active | Pass::Pending => "In progress",

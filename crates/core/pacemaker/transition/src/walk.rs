@@ -1,4 +1,4 @@
-//! The walk over a graph: what is begun when.
+//! Executes a transition graph: tracks the state of each synapse, and fires those that are ready.
 
 mod failure;
 mod ready;
@@ -11,17 +11,18 @@ use pcmk_types::score::INFINITY;
 use self::ready::ReadyQueues;
 use crate::graph::{Action, Graph, Input, Kind};
 
-/// An action by its place.
+/// The position of an action in its graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[deprecated = "later:ActionIx=ActionIndex"]
 pub struct ActionIx {
     synapse: usize,
     action: usize,
 }
 
-/// What carries actions out.
+/// Initiates actions on behalf of a [`GraphExecution`].
 pub trait Executor {
-    /// Whether an action may begin now; asked again in a later pass.
-    fn allows(&mut self, walk: &Walk, action: &Action) -> bool;
+    /// Whether an action may be initiated now. If not, a later pass asks again.
+    fn allows(&mut self, execution: &Walk, action: &Action) -> bool;
 
     /// Whether a node is at its job limit, so that none of its resource actions is allowed.
     fn is_full(&self, _node: &str) -> bool {
@@ -33,76 +34,81 @@ pub trait Executor {
         action.header.kind == Kind::Pseudo
     }
 
-    /// Begins an action.
     fn initiate(&mut self, graph: &Graph, at: ActionIx, action: &Action) -> Initiated;
 }
 
-/// What became of beginning an action.
+/// The immediate result of initiating an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Initiated=InitiateOutcome"]
 pub enum Initiated {
-    /// It is under way; [`Walk::confirm`] will say how it ended.
+    /// The action is in flight, and its result will be passed to [`GraphExecution::confirm`].
     Sent,
-    /// It is done.
+    /// The action has succeeded.
     Done,
-    /// It is done and failed, which aborts the transition.
+    /// The action has failed, which aborts the transition.
     Failed,
-    /// It cannot even be begun, which aborts the transition.
+    /// The action could not be initiated, which aborts the transition.
     Refused,
 }
 
-/// What follows when the walk has ended.
+/// What the controller does after the transition, from the least to the most drastic. The
+/// controller logs the names of the variants.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[deprecated = "later:Next=NextStep"]
 pub enum Next {
-    /// Nothing.
+    /// Nothing further.
     #[default]
     Done,
-    /// Waiting for more to change.
+    /// Stay idle until the next event.
     Wait,
-    /// Another transition.
+    /// Calculate a new transition.
     Restart,
-    /// Shutting down.
+    /// Shut down.
     Shutdown,
 }
 
-/// How a walk stands after a pass.
+/// The status of a transition after a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Pass=PassStatus"]
 pub enum Pass {
-    /// Something was begun.
+    /// At least one synapse has fired.
     Active,
-    /// Nothing was begun, but something is under way.
+    /// No synapse has fired, but some are in flight.
     Pending,
-    /// It has ended, with all that it had to do or by an abort.
+    /// The transition has ended, normally or after an abort.
     Complete,
-    /// Something was left that nothing leads to.
+    /// The transition has ended without an abort, but some synapses can never fire.
     Terminated,
 }
 
-/// Synapses by how they stand after a pass.
+/// The numbers of synapses in each state after a pass.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Progress=SynapseCounts"]
 pub struct Progress {
     /// Confirmed before the pass.
     pub completed: usize,
-    /// Under way.
+    /// In flight.
     pub pending: usize,
-    /// Begun in the pass.
+    /// Fired in this pass.
     pub fired: usize,
-    /// Failed, or below the priority of the abort.
+    /// Failed, or ruled out by an abort or a failure.
     pub skipped: usize,
-    /// Not begun.
+    /// Not fired yet.
     pub incomplete: usize,
 }
 
-/// A graph with how far it has come.
+/// A transition graph and the state of its execution.
 #[derive(Clone, Debug)]
+#[deprecated = "later:Walk=GraphExecution"]
 pub struct Walk {
     graph: Graph,
     synapses: Vec<SynapseState>,
     actions: Vec<Vec<ActionState>>,
-    /// Which synapses still wait for an action.
+    /// The synapses that are still waiting for each action ID.
     waiters: BTreeMap<u32, Vec<usize>>,
-    /// Where the actions are.
-    places: BTreeMap<u32, ActionIx>,
-    /// Not begun, and waiting for nothing.
+    /// The position of each action ID.
+    positions: BTreeMap<u32, ActionIx>,
+    /// The synapses that have not fired and whose inputs are all confirmed.
     ready: ReadyQueues,
     /// The synapses that were initiated and have neither completed nor failed.
     pending: BTreeSet<usize>,
@@ -111,14 +117,14 @@ pub struct Walk {
     confirmed_count: usize,
     failed_count: usize,
     batch_limit: i32,
-    abort: Abort,
+    abort: AbortState,
     complete: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct SynapseState {
-    /// How many different inputs are not confirmed.
-    waits_for: usize,
+    /// The number of distinct inputs that are not confirmed.
+    open_inputs: usize,
     /// An input has failed, or follows a failure itself.
     follows_failure: bool,
     executed: bool,
@@ -134,16 +140,16 @@ struct ActionState {
 }
 
 #[derive(Clone, Debug, Default)]
-struct Abort {
+struct AbortState {
     priority: i32,
     next: Next,
     reason: Option<String>,
 }
 
 impl Walk {
-    /// At the beginning.
+    /// An execution in which no synapse has fired.
     pub fn new(graph: Graph) -> Self {
-        let mut walk = Self {
+        let mut execution = Self {
             synapses: vec![SynapseState::default(); graph.synapses.len()],
             actions: graph
                 .synapses
@@ -151,61 +157,59 @@ impl Walk {
                 .map(|synapse| vec![ActionState::default(); synapse.actions.len()])
                 .collect(),
             waiters: BTreeMap::new(),
-            places: BTreeMap::new(),
+            positions: BTreeMap::new(),
             ready: ReadyQueues::new(&graph),
             pending: BTreeSet::new(),
             abandoned: BTreeSet::new(),
             confirmed_count: 0,
             failed_count: 0,
             batch_limit: graph.settings.batch_limit(),
-            abort: Abort::default(),
+            abort: AbortState::default(),
             complete: false,
             graph,
         };
-        for (index, synapse) in walk.graph.synapses.iter().enumerate() {
+        for (index, synapse) in execution.graph.synapses.iter().enumerate() {
             let inputs: BTreeSet<u32> = synapse.inputs.iter().map(Input::id).collect();
-            walk.synapses[index].waits_for = inputs.len();
+            execution.synapses[index].open_inputs = inputs.len();
             if inputs.is_empty() {
-                walk.ready.insert(index);
+                execution.ready.insert(index);
             }
             for input in inputs {
-                walk.waiters.entry(input).or_default().push(index);
+                execution.waiters.entry(input).or_default().push(index);
             }
-            for (action, of) in synapse.actions.iter().enumerate() {
-                let place = ActionIx { synapse: index, action };
-                walk.places.entry(of.header.id).or_insert(place);
+            for (action, entry) in synapse.actions.iter().enumerate() {
+                let position = ActionIx { synapse: index, action };
+                execution.positions.entry(entry.header.id).or_insert(position);
             }
         }
-        walk
+        execution
     }
 
-    /// The graph.
     pub fn graph(&self) -> &Graph {
         &self.graph
     }
 
-    /// An action.
     pub fn action(&self, at: ActionIx) -> &Action {
         &self.graph.synapses[at.synapse].actions[at.action]
     }
 
-    /// Where the action of a number is.
+    /// Finds an action by its ID.
     pub fn find(&self, id: u32) -> Option<ActionIx> {
-        self.places.get(&id).copied()
+        self.positions.get(&id).copied()
     }
 
-    /// Whether an action was begun and has not ended.
+    /// Whether an action was initiated and has no result yet.
+    #[deprecated = "later:is_under_way=is_in_flight"]
     pub fn is_under_way(&self, at: ActionIx) -> bool {
         let state = self.actions[at.synapse][at.action];
         state.executed && !state.confirmed && !state.failed
     }
 
-    /// Whether an action has ended.
+    /// Whether an action has a result, which may be a failure.
     pub fn is_confirmed(&self, at: ActionIx) -> bool {
         self.actions[at.synapse][at.action].confirmed
     }
 
-    /// Whether an action has failed.
     pub fn is_failed(&self, at: ActionIx) -> bool {
         self.actions[at.synapse][at.action].failed
     }
@@ -218,7 +222,7 @@ impl Walk {
 
     /// Whether an action has inputs that are not confirmed.
     pub fn is_waiting(&self, at: ActionIx) -> bool {
-        self.synapses[at.synapse].waits_for > 0
+        self.synapses[at.synapse].open_inputs > 0
     }
 
     /// The priority of an action's synapse, as it is compared with an abort's.
@@ -239,32 +243,34 @@ impl Walk {
 
     fn actions_of(&self, synapse: usize) -> impl Iterator<Item = (ActionIx, &Action)> {
         let actions = self.graph.synapses[synapse].actions.iter().enumerate();
-        actions.map(move |(action, of)| (ActionIx { synapse, action }, of))
+        actions.map(move |(action, entry)| (ActionIx { synapse, action }, entry))
     }
 
-    /// How many synapses may be under way at once; no limit below 1. From the
-    /// graph, until the executor says otherwise.
+    /// Replaces the graph's `batch-limit`, the maximum number of synapses in flight. A value below
+    /// 1 means no limit.
+    #[deprecated = "later:limit_batch=set_batch_limit"]
     pub fn limit_batch(&mut self, limit: i32) {
         self.batch_limit = limit;
     }
 
-    /// Whether the last pass was the last.
+    /// Whether a pass has found that the transition has ended.
     pub fn is_complete(&self) -> bool {
         self.complete
     }
 
-    /// What is below this priority is not begun any more.
+    /// The highest priority of any abort. Synapses with a lower priority do not fire.
     pub fn abort_priority(&self) -> i32 {
         self.abort.priority
     }
 
-    /// What follows the end, and why.
+    /// The step after the transition, and the reason for the abort with the highest priority.
+    #[deprecated = "later:next=next_step"]
     pub fn next(&self) -> (Next, Option<&str>) {
         (self.abort.next, self.abort.reason.as_deref())
     }
 
-    /// Aborts what has a lower priority. Of several aborts the highest priority
-    /// and the furthest next step count. Tells whether this one changed anything.
+    /// [TRANS-14] Aborts the synapses with a lower priority. Of several aborts, the highest
+    /// priority and the most drastic next step apply. Returns whether this one changed either.
     pub fn abort(&mut self, priority: i32, next: Next, reason: &str) -> bool {
         let higher = priority > self.abort.priority;
         if higher {
@@ -281,26 +287,29 @@ impl Walk {
         let state = &mut self.actions[at.synapse][at.action];
         state.confirmed = true;
         state.failed |= failed;
-        self.update(at);
+        self.propagate_result(at);
     }
 
-    /// What is still to be done on a node that is gone fails, but for fencing.
-    /// `through` tells the id of the cluster node of a name. Aborts the walk where
-    /// there was something, and returns it.
+    /// [TRANS-17] Fails the unconfirmed actions, except for fencing, that run on a lost node or are
+    /// routed through it. If there are any, the transition is aborted. Returns those actions.
+    ///
+    /// `lost_id` is the node's ID, and `node_id_of` maps a router node's name to its ID.
+    #[deprecated = "later:fail_on=fail_actions_on"]
     pub fn fail_on(
         &mut self,
-        gone: &str,
-        through: impl Fn(&str) -> Option<String>,
+        lost_id: &str,
+        node_id_of: impl Fn(&str) -> Option<String>,
     ) -> Vec<ActionIx> {
-        self.fail_on_except(gone, None, through)
+        self.fail_on_except(lost_id, None, node_id_of)
     }
 
-    /// As [`Walk::fail_on`], for a node that is completing the `shutdown` action.
+    /// As [`GraphExecution::fail_actions_on`], for a node that is completing the `shutdown` action.
+    #[deprecated = "later:fail_on_except=fail_actions_on_except"]
     pub fn fail_on_except(
         &mut self,
-        gone: &str,
+        lost_id: &str,
         shutdown: Option<ActionIx>,
-        through: impl Fn(&str) -> Option<String>,
+        node_id_of: impl Fn(&str) -> Option<String>,
     ) -> Vec<ActionIx> {
         if self.complete {
             return Vec::new();
@@ -314,10 +323,10 @@ impl Walk {
             for action in 0..self.actions[synapse].len() {
                 let at = ActionIx { synapse, action };
                 let is_open = !self.actions[synapse][action].confirmed && shutdown != Some(at);
-                if is_open && self.needs(at, gone, &through) {
+                if is_open && self.depends_on_node(at, lost_id, &node_id_of) {
                     self.actions[synapse][action].failed = true;
                     self.fail_synapse(synapse);
-                    self.update(at);
+                    self.propagate_result(at);
                     failed.push(at);
                 }
             }
@@ -328,8 +337,9 @@ impl Walk {
         failed
     }
 
-    /// Begins what can be begun, in the order of the synapses. What is done at
-    /// once lets later ones begin in the same pass.
+    /// [TRANS-12] Fires the ready synapses in graph order. An action that completes immediately
+    /// lets later synapses fire in the same pass.
+    #[deprecated = "later:pass=run_pass"]
     pub fn pass(&mut self, executor: &mut impl Executor) -> (Pass, Progress) {
         let mut progress = Progress {
             completed: self.confirmed_count,
@@ -356,12 +366,14 @@ impl Walk {
             progress.pending += usize::from(!self.synapses[synapse].confirmed);
         }
         progress.skipped += self.abandoned.len();
-        let begun = self.confirmed_count + self.failed_count + self.pending.len();
-        progress.incomplete = refused + self.synapses.len() - begun;
-        (self.judge(progress), progress)
+        let started = self.confirmed_count + self.failed_count + self.pending.len();
+        progress.incomplete = refused + self.synapses.len() - started;
+        (self.conclude_pass(progress), progress)
     }
 
-    /// Undoes the initiation of a pending action that is alone in its synapse. Returns whether it was one.
+    /// Undoes the initiation of an action that is in flight and alone in its synapse, so that a
+    /// later pass fires it again. Returns whether the action was such a one.
+    #[deprecated = "later:take_back=undo_initiation"]
     pub fn take_back(&mut self, at: ActionIx) -> bool {
         let applies = self.is_under_way(at) && self.actions[at.synapse].len() == 1;
         if applies {
@@ -373,13 +385,15 @@ impl Walk {
         applies
     }
 
-    fn judge(&mut self, progress: Progress) -> Pass {
+    /// [TRANS-16] Derives the status from the counts of a pass, and records the transition's end.
+    fn conclude_pass(&mut self, progress: Progress) -> Pass {
         if progress.fired > 0 {
             return Pass::Active;
         }
         if progress.pending > 0 {
             return Pass::Pending;
         }
+        debug_assert!(self.pending.is_empty(), "a transition ends with nothing in flight");
         self.complete = true;
         if progress.incomplete > 0 && self.abort.priority <= 0 {
             Pass::Terminated
@@ -388,11 +402,13 @@ impl Walk {
         }
     }
 
+    /// Whether a ready synapse may fire in this pass. One that an abort or a failure rules out is
+    /// abandoned for good.
     fn may_fire(&mut self, synapse: usize, executor: &mut impl Executor) -> bool {
-        let Some(of) = self.graph.synapses.get(synapse) else { return false };
-        let is_blocked = self.synapses[synapse].follows_failure && !failure::may_follow(of);
-        let is_aborted = failure::effective_priority(of) < self.abort.priority;
-        for action in &of.actions {
+        let Some(candidate) = self.graph.synapses.get(synapse) else { return false };
+        let is_blocked = self.synapses[synapse].follows_failure && !failure::may_follow(candidate);
+        let is_aborted = failure::effective_priority(candidate) < self.abort.priority;
+        for action in &candidate.actions {
             if is_blocked || (is_aborted && !executor.survives_abort(action)) {
                 self.ready.remove(synapse);
                 self.abandoned.insert(synapse);
@@ -405,9 +421,12 @@ impl Walk {
         true
     }
 
-    /// Begins the actions of a synapse; tells whether all could be.
+    /// Initiates the actions of a synapse. Returns false if the executor refused one.
     fn fire(&mut self, synapse: usize, executor: &mut impl Executor) -> bool {
-        self.synapses[synapse].executed = true;
+        let state = &mut self.synapses[synapse];
+        debug_assert_eq!(state.open_inputs, 0, "[TRANS-10] a synapse waits for all its inputs");
+        debug_assert!(!state.executed && !state.failed, "[TRANS-10] a synapse fires only once");
+        state.executed = true;
         self.ready.remove(synapse);
         self.pending.insert(synapse);
         for action in 0..self.actions[synapse].len() {
@@ -433,16 +452,21 @@ impl Walk {
         true
     }
 
-    /// What waits for an action goes on, and its synapse may have ended.
-    fn update(&mut self, at: ActionIx) {
+    /// Propagates an action's result to the synapses that wait for it, and to its own synapse.
+    fn propagate_result(&mut self, at: ActionIx) {
         let id = self.action(at).header.id;
         let failed = self.actions[at.synapse][at.action].failed;
         let follows_failure = failed || self.synapses[at.synapse].follows_failure;
         if let Some(mut waiting) = self.waiters.remove(&id) {
             waiting.retain(|synapse| {
                 self.synapses[*synapse].follows_failure |= follows_failure;
-                failed && !failure::satisfies_input(self.action(at), &self.graph.synapses[*synapse])
-                    || !self.input_confirmed(*synapse)
+                // [TRANS-11] A failed action leaves most inputs unsatisfied for good.
+                let is_satisfied = !failed
+                    || failure::satisfies_input(self.action(at), &self.graph.synapses[*synapse]);
+                if is_satisfied {
+                    self.input_confirmed(*synapse);
+                }
+                !is_satisfied
             });
             if !waiting.is_empty() {
                 self.waiters.insert(id, waiting);
@@ -453,17 +477,17 @@ impl Walk {
         }
     }
 
-    /// One input less to wait for, in a synapse that has not begun.
-    fn input_confirmed(&mut self, synapse: usize) -> bool {
+    /// Counts one input of a synapse as confirmed. The synapse becomes ready after the last one.
+    fn input_confirmed(&mut self, synapse: usize) {
         let state = &mut self.synapses[synapse];
         if state.executed || state.confirmed || state.failed {
-            return true;
+            return;
         }
-        state.waits_for = state.waits_for.saturating_sub(1);
-        if state.waits_for == 0 {
+        debug_assert!(state.open_inputs > 0, "each input is confirmed only once");
+        state.open_inputs = state.open_inputs.saturating_sub(1);
+        if state.open_inputs == 0 {
             self.ready.insert(synapse);
         }
-        true
     }
 
     fn confirm_synapse(&mut self, synapse: usize) {
@@ -487,21 +511,27 @@ impl Walk {
         self.pending.remove(&synapse);
     }
 
-    fn needs(&self, at: ActionIx, node: &str, through: impl Fn(&str) -> Option<String>) -> bool {
+    /// Whether an action cannot complete without the node that has this ID.
+    fn depends_on_node(
+        &self,
+        at: ActionIx,
+        node: &str,
+        node_id_of: impl Fn(&str) -> Option<String>,
+    ) -> bool {
         let header = &self.action(at).header;
         let is = |id: &str| id.eq_ignore_ascii_case(node);
-        let on = header.node.as_ref().is_some_and(|place| is(&place.uuid));
+        let on = header.node.as_ref().is_some_and(|target| is(&target.uuid));
         match header.kind {
             Kind::Pseudo => false,
             Kind::Cluster if header.operation.eq_ignore_case(&Task::Stonith) => false,
             Kind::Cluster | Kind::Resource => {
-                let router = header.router.as_deref().and_then(through);
+                let router = header.router.as_deref().and_then(node_id_of);
                 on || router.is_some_and(|id| is(&id))
             }
         }
     }
 
-    /// How a synapse stands, for people.
+    /// The name of a synapse's state, for the log.
     pub(crate) fn synapse_state(&self, synapse: usize) -> &'static str {
         let state = self.synapses[synapse];
         if state.failed {
@@ -510,15 +540,14 @@ impl Walk {
             "Completed"
         } else if state.executed {
             "In-flight"
-        } else if state.waits_for == 0 {
+        } else if state.open_inputs == 0 {
             "Ready"
         } else {
             "Pending"
         }
     }
 
-    /// Whether a synapse has begun.
-    pub(crate) fn has_begun(&self, synapse: usize) -> bool {
+    pub(crate) fn has_fired(&self, synapse: usize) -> bool {
         self.synapses[synapse].executed
     }
 
@@ -529,7 +558,6 @@ impl Walk {
 }
 
 impl Input {
-    /// The number of the action.
     pub fn id(&self) -> u32 {
         match self {
             Self::Action(id) => *id,

@@ -1,4 +1,4 @@
-//! Graphs as XML.
+//! Writes a transition graph as XML.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use ha_xml::{Document, EditError, NodeId};
 use crate::graph::{Action, Graph, Header, Input, Resource, Settings, Text};
 
 impl Graph {
-    /// As a document of its own.
+    /// Writes the graph as a new document.
     ///
     /// # Errors
-    /// A name or value that XML has no place for.
+    /// A name or value cannot be represented in XML.
     pub fn to_document(&self) -> Result<Document, EditError> {
         let mut document = Document::new("transition_graph")?;
         let root = document.root().id();
@@ -18,7 +18,7 @@ impl Graph {
         Ok(document)
     }
 
-    /// As the last child of an element.
+    /// Appends the graph to `parent` as its last child.
     ///
     /// # Errors
     /// As [`Graph::to_document`].
@@ -35,16 +35,16 @@ impl Graph {
         let mut writer = Writer { document, headers };
         writer.settings(element, &self.settings)?;
         for synapse in &self.synapses {
-            let of_synapse = writer.document.add_element(element, "synapse")?;
-            writer.set(of_synapse, "id", &synapse.id.to_string())?;
+            let synapse_element = writer.document.add_element(element, "synapse")?;
+            writer.set(synapse_element, "id", &synapse.id.to_string())?;
             if synapse.priority > 0 {
-                writer.set(of_synapse, "priority", &synapse.priority.to_string())?;
+                writer.set(synapse_element, "priority", &synapse.priority.to_string())?;
             }
-            let set = writer.document.add_element(of_synapse, "action_set")?;
+            let set = writer.document.add_element(synapse_element, "action_set")?;
             for action in &synapse.actions {
                 writer.action(set, action)?;
             }
-            let inputs = writer.document.add_element(of_synapse, "inputs")?;
+            let inputs = writer.document.add_element(synapse_element, "inputs")?;
             for input in &synapse.inputs {
                 writer.input(inputs, input)?;
             }
@@ -63,7 +63,7 @@ impl Writer<'_, '_> {
         self.document.set_attr(element, name, value).map(|_| ())
     }
 
-    fn set_given(
+    fn set_optional(
         &mut self,
         element: NodeId,
         name: &str,
@@ -76,12 +76,12 @@ impl Writer<'_, '_> {
         self.set(element, "cluster-delay", &settings.cluster_delay)?;
         let timeout =
             if settings.has_fencing_names { "fencing-timeout" } else { "stonith-timeout" };
-        self.set_given(element, timeout, settings.stonith_timeout.as_ref())?;
-        self.set_given(element, "failed-stop-offset", settings.failed_stop_offset.as_ref())?;
-        self.set_given(element, "failed-start-offset", settings.failed_start_offset.as_ref())?;
-        self.set_given(element, "batch-limit", settings.batch_limit.as_ref())?;
+        self.set_optional(element, timeout, settings.stonith_timeout.as_ref())?;
+        self.set_optional(element, "failed-stop-offset", settings.failed_stop_offset.as_ref())?;
+        self.set_optional(element, "failed-start-offset", settings.failed_start_offset.as_ref())?;
+        self.set_optional(element, "batch-limit", settings.batch_limit.as_ref())?;
         self.set(element, "transition_id", &settings.id.to_string())?;
-        self.set_given(element, "migration-limit", settings.migration_limit.as_ref())?;
+        self.set_optional(element, "migration-limit", settings.migration_limit.as_ref())?;
         match settings.recheck_by {
             Some(when) => self.set(element, "recheck-by", &when.to_string()),
             None => Ok(()),
@@ -91,7 +91,7 @@ impl Writer<'_, '_> {
     fn input(&mut self, inputs: NodeId, input: &Input) -> Result<(), EditError> {
         let header = match input {
             Input::Other(header) => header,
-            // One that is not in the graph names nothing.
+            // An ID that is not in the graph has no header to write.
             Input::Action(id) => match self.headers.get(id) {
                 Some(header) => *header,
                 None => return Ok(()),
@@ -104,16 +104,16 @@ impl Writer<'_, '_> {
 
     fn header(&mut self, parent: NodeId, header: &Header) -> Result<NodeId, EditError> {
         let element = self.document.add_element(parent, header.kind.element())?;
-        self.set_given(element, "mode", header.mode.as_ref())?;
+        self.set_optional(element, "mode", header.mode.as_ref())?;
         self.set(element, "id", &header.id.to_string())?;
         self.set(element, "operation", header.operation.as_str())?;
         self.set(element, "operation_key", &header.key)?;
-        self.set_given(element, "internal_operation_key", header.internal_key.as_ref())?;
+        self.set_optional(element, "internal_operation_key", header.internal_key.as_ref())?;
         if let Some(node) = &header.node {
             self.set(element, "on_node", &node.name)?;
             self.set(element, "on_node_uuid", &node.uuid)?;
         }
-        self.set_given(element, "router_node", header.router.as_ref())?;
+        self.set_optional(element, "router_node", header.router.as_ref())?;
         Ok(element)
     }
 
@@ -147,20 +147,20 @@ impl Writer<'_, '_> {
     fn maintenance(&mut self, element: NodeId, action: &Action) -> Result<(), EditError> {
         let Some(nodes) = &action.maintenance else { return Ok(()) };
         let maintenance = self.document.add_element(element, "maintenance")?;
-        for (id, within) in nodes {
+        for (id, in_maintenance) in nodes {
             let node = self.document.add_element(maintenance, "node")?;
             self.set(node, "id", id)?;
-            self.set(node, "node_in_maintenance", if *within { "1" } else { "0" })?;
+            self.set(node, "node_in_maintenance", if *in_maintenance { "1" } else { "0" })?;
         }
         Ok(())
     }
 
     fn resource(&mut self, element: NodeId, resource: &Resource) -> Result<(), EditError> {
-        let of_resource = self.document.add_element(element, &resource.element)?;
-        self.set(of_resource, "id", &resource.id)?;
-        self.set_given(of_resource, "long-id", resource.long_id.as_ref())?;
-        self.set_given(of_resource, "class", resource.class.as_ref())?;
-        self.set_given(of_resource, "provider", resource.provider.as_ref())?;
-        self.set_given(of_resource, "type", resource.agent.as_ref())
+        let resource_element = self.document.add_element(element, &resource.element)?;
+        self.set(resource_element, "id", &resource.id)?;
+        self.set_optional(resource_element, "long-id", resource.long_id.as_ref())?;
+        self.set_optional(resource_element, "class", resource.class.as_ref())?;
+        self.set_optional(resource_element, "provider", resource.provider.as_ref())?;
+        self.set_optional(resource_element, "type", resource.agent.as_ref())
     }
 }

@@ -21,7 +21,8 @@ pub(super) fn effective_priority(synapse: &Synapse) -> i32 {
 
 /// Whether a failed action satisfies an input of this synapse.
 pub(super) fn satisfies_input(failed: &Action, synapse: &Synapse) -> bool {
-    // The notification after a fencing tells a clone that the target's instance has stopped.
+    // The notification after a fencing informs a clone that the target's instance has stopped,
+    // which is not true if the fencing failed.
     effective_priority(synapse) >= INFINITY
         && (!is_fencing(failed) || mutant::active("TRANS-11/remove"))
 }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::graph::{Graph, Synapse, Text};
-use crate::jobs::places;
+use crate::jobs::counted_nodes;
 
 #[derive(Clone, Debug)]
 pub(super) struct ReadyQueues {
@@ -68,7 +68,7 @@ impl ReadyQueues {
 
 fn only_node(synapse: &Synapse) -> Option<&str> {
     let [action] = synapse.actions.as_slice() else { return None };
-    match places(action)[..] {
+    match counted_nodes(action)[..] {
         [node] => Some(node),
         _ => None,
     }

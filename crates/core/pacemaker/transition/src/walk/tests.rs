@@ -5,19 +5,19 @@ use sansio::Rng;
 
 use super::*;
 
-/// What a test's executor does with each action.
+/// An executor that records the initiated actions, and treats each as the test has specified.
 #[derive(Default)]
-struct Doer {
-    begun: Vec<u32>,
-    under_way: Vec<ActionIx>,
+struct FakeExecutor {
+    initiated: Vec<u32>,
+    in_flight: Vec<ActionIx>,
     fails: BTreeSet<u32>,
     refuses: BTreeSet<u32>,
     forbids: BTreeSet<u32>,
-    at_once: bool,
+    completes_at_once: bool,
     full_node: &'static str,
 }
 
-impl Executor for Doer {
+impl Executor for FakeExecutor {
     fn allows(&mut self, _: &Walk, action: &Action) -> bool {
         !self.forbids.contains(&action.header.id)
     }
@@ -31,21 +31,21 @@ impl Executor for Doer {
         if self.refuses.contains(&id) {
             return Initiated::Refused;
         }
-        self.begun.push(id);
-        if action.header.kind == Kind::Pseudo || self.at_once {
+        self.initiated.push(id);
+        if action.header.kind == Kind::Pseudo || self.completes_at_once {
             return if self.fails.contains(&id) { Initiated::Failed } else { Initiated::Done };
         }
-        self.under_way.push(at);
+        self.in_flight.push(at);
         Initiated::Sent
     }
 }
 
-/// Lines of `NUMBER KIND PRIORITY < INPUT...`.
-fn walk(lines: &str) -> Walk {
-    walk_with("", lines)
+/// Builds an execution from one line per synapse, in the form `ID KIND PRIORITY < INPUT...`.
+fn execution(lines: &str) -> Walk {
+    execution_with("", lines)
 }
 
-fn walk_with(attributes: &str, lines: &str) -> Walk {
+fn execution_with(attributes: &str, lines: &str) -> Walk {
     let mut text =
         format!(r#"<transition_graph cluster-delay="60s" transition_id="7" {attributes}>"#);
     for (index, line) in lines.lines().map(str::trim).filter(|line| !line.is_empty()).enumerate() {
@@ -80,24 +80,24 @@ fn walk_with(attributes: &str, lines: &str) -> Walk {
 
 #[test]
 fn what_is_confirmed_lets_others_begin() {
-    let mut walk = walk("1 start < 2 3\n2 stop\n3 pseudo < 4\n4 pseudo");
-    let mut doer = Doer::default();
-    assert_eq!(walk.pass(&mut doer).0, Pass::Active);
-    assert_eq!(doer.begun, [2, 4], "3 stands before 4");
-    assert_eq!(walk.pass(&mut doer).0, Pass::Active);
-    assert_eq!(doer.begun, [2, 4, 3]);
-    assert_eq!(walk.pass(&mut doer).0, Pass::Pending);
-    let stop = walk.find(2).expect("there");
-    assert!(walk.is_under_way(stop));
-    walk.confirm(stop, false);
-    walk.confirm(stop, false);
-    assert_eq!(walk.pass(&mut doer).0, Pass::Active);
-    assert_eq!(doer.begun, [2, 4, 3, 1]);
-    walk.confirm(walk.find(1).expect("there"), false);
-    let (pass, progress) = walk.pass(&mut doer);
+    let mut execution = execution("1 start < 2 3\n2 stop\n3 pseudo < 4\n4 pseudo");
+    let mut executor = FakeExecutor::default();
+    assert_eq!(execution.pass(&mut executor).0, Pass::Active);
+    assert_eq!(executor.initiated, [2, 4], "3 stands before 4");
+    assert_eq!(execution.pass(&mut executor).0, Pass::Active);
+    assert_eq!(executor.initiated, [2, 4, 3]);
+    assert_eq!(execution.pass(&mut executor).0, Pass::Pending);
+    let stop = execution.find(2).expect("there");
+    assert!(execution.is_under_way(stop));
+    execution.confirm(stop, false);
+    execution.confirm(stop, false);
+    assert_eq!(execution.pass(&mut executor).0, Pass::Active);
+    assert_eq!(executor.initiated, [2, 4, 3, 1]);
+    execution.confirm(execution.find(1).expect("there"), false);
+    let (pass, progress) = execution.pass(&mut executor);
     assert_eq!((pass, progress.completed), (Pass::Complete, 4));
-    assert!(walk.is_complete());
-    let summary = walk.summary(pass, progress, "pe-input-1.bz2");
+    assert!(execution.is_complete());
+    let summary = execution.summary(pass, progress, "pe-input-1.bz2");
     let line = "Transition 7 (Complete=4, Pending=0, Fired=0, Skipped=0, Incomplete=0, \
                 Source=pe-input-1.bz2): Complete";
     assert_eq!(summary, line);
@@ -105,80 +105,82 @@ fn what_is_confirmed_lets_others_begin() {
 
 #[test]
 fn failures_stop_what_waits() {
-    let mut walk = walk("1 stop\n2 start < 1\n3 notify 1000000 < 1\n4 start 5");
-    let mut doer = Doer::default();
-    walk.pass(&mut doer);
-    assert_eq!(doer.begun, [1, 4]);
-    walk.confirm(walk.find(1).expect("there"), true);
-    walk.confirm(walk.find(4).expect("there"), false);
-    walk.pass(&mut doer);
-    assert_eq!(doer.begun, [1, 4, 3], "a post-notification is still sent");
-    walk.confirm(walk.find(3).expect("there"), false);
-    assert_eq!(walk.pass(&mut doer).0, Pass::Terminated);
+    let mut execution = execution("1 stop\n2 start < 1\n3 notify 1000000 < 1\n4 start 5");
+    let mut executor = FakeExecutor::default();
+    execution.pass(&mut executor);
+    assert_eq!(executor.initiated, [1, 4]);
+    execution.confirm(execution.find(1).expect("there"), true);
+    execution.confirm(execution.find(4).expect("there"), false);
+    execution.pass(&mut executor);
+    assert_eq!(executor.initiated, [1, 4, 3], "a post-notification is still sent");
+    execution.confirm(execution.find(3).expect("there"), false);
+    assert_eq!(execution.pass(&mut executor).0, Pass::Terminated);
 }
 
 #[test]
 fn an_abort_leaves_what_is_below_its_priority() {
-    let mut walk = walk("1 start 5\n2 start 10\n3 pseudo");
-    assert!(walk.abort(7, Next::Wait, "one"));
-    assert!(!walk.abort(5, Next::Wait, "two"));
-    assert!(walk.abort(6, Next::Restart, "three"));
-    assert_eq!(walk.next(), (Next::Restart, Some("one")));
-    let mut doer = Doer::default();
-    walk.pass(&mut doer);
-    assert_eq!(doer.begun, [2, 3]);
-    walk.ready.resume_all();
-    assert_eq!(walk.ready.next(0, |_| false), None, "later passes have nothing to examine");
-    walk.confirm(walk.find(2).expect("there"), false);
-    let (pass, progress) = walk.pass(&mut doer);
+    let mut execution = execution("1 start 5\n2 start 10\n3 pseudo");
+    assert!(execution.abort(7, Next::Wait, "one"));
+    assert!(!execution.abort(5, Next::Wait, "two"));
+    assert!(execution.abort(6, Next::Restart, "three"));
+    assert_eq!(execution.next(), (Next::Restart, Some("one")));
+    let mut executor = FakeExecutor::default();
+    execution.pass(&mut executor);
+    assert_eq!(executor.initiated, [2, 3]);
+    execution.ready.resume_all();
+    assert_eq!(execution.ready.next(0, |_| false), None, "later passes have nothing to examine");
+    execution.confirm(execution.find(2).expect("there"), false);
+    let (pass, progress) = execution.pass(&mut executor);
     assert_eq!((pass, progress.skipped, progress.incomplete), (Pass::Complete, 1, 1));
-    assert!(walk.summary(pass, progress, "x").ends_with("Stopped"));
+    assert!(execution.summary(pass, progress, "x").ends_with("Stopped"));
 }
 
 #[test]
 fn failing_and_refused_actions_abort() {
-    let mut first = walk("1 start\n2 start\n3 start < 1");
-    let mut doer = Doer { fails: [1].into(), at_once: true, ..Doer::default() };
-    first.pass(&mut doer);
-    assert_eq!((first.abort_priority(), doer.begun), (INFINITY, vec![1]));
-    let mut second = walk("1 start\n2 start < 1");
-    let mut doer = Doer { refuses: [1].into(), ..Doer::default() };
-    let (pass, progress) = second.pass(&mut doer);
+    let mut first = execution("1 start\n2 start\n3 start < 1");
+    let mut executor =
+        FakeExecutor { fails: [1].into(), completes_at_once: true, ..FakeExecutor::default() };
+    first.pass(&mut executor);
+    assert_eq!((first.abort_priority(), executor.initiated), (INFINITY, vec![1]));
+    let mut second = execution("1 start\n2 start < 1");
+    let mut executor = FakeExecutor { refuses: [1].into(), ..FakeExecutor::default() };
+    let (pass, progress) = second.pass(&mut executor);
     assert_eq!((pass, progress.incomplete), (Pass::Complete, 2));
     assert!(second.is_failed(second.find(1).expect("there")));
 }
 
 #[test]
 fn what_is_not_allowed_waits_for_another_pass() {
-    let mut walk = walk("1 start\n2 start");
-    let mut doer = Doer { forbids: [1].into(), at_once: true, ..Doer::default() };
-    assert_eq!(walk.pass(&mut doer).0, Pass::Active);
-    doer.forbids.clear();
-    walk.pass(&mut doer);
-    assert_eq!(doer.begun, [2, 1]);
+    let mut execution = execution("1 start\n2 start");
+    let mut executor =
+        FakeExecutor { forbids: [1].into(), completes_at_once: true, ..FakeExecutor::default() };
+    assert_eq!(execution.pass(&mut executor).0, Pass::Active);
+    executor.forbids.clear();
+    execution.pass(&mut executor);
+    assert_eq!(executor.initiated, [2, 1]);
 }
 
 #[test]
 fn a_lost_node_fails_what_was_for_it() {
-    let mut walk = walk("1 start\n2 start < 1\n3 fence\n4 shutdown\n5 pseudo < 4");
-    let mut doer = Doer::default();
-    walk.pass(&mut doer);
-    let failed = |walk: &mut Walk, node: &str| walk.fail_on(node, |_| None).len();
-    assert_eq!(failed(&mut walk, "u3"), 0, "fencing is for nodes that are gone");
-    assert_eq!(failed(&mut walk, "U1"), 1);
-    assert_eq!(failed(&mut walk, "u1"), 0);
-    assert_eq!(failed(&mut walk, "u2"), 1, "also what has not begun");
-    assert_eq!(walk.next(), (Next::Restart, Some("Node failure")));
-    let (_, progress) = walk.pass(&mut doer);
+    let mut execution = execution("1 start\n2 start < 1\n3 fence\n4 shutdown\n5 pseudo < 4");
+    let mut executor = FakeExecutor::default();
+    execution.pass(&mut executor);
+    let failed = |execution: &mut Walk, node: &str| execution.fail_on(node, |_| None).len();
+    assert_eq!(failed(&mut execution, "u3"), 0, "fencing is for nodes that are gone");
+    assert_eq!(failed(&mut execution, "U1"), 1);
+    assert_eq!(failed(&mut execution, "u1"), 0);
+    assert_eq!(failed(&mut execution, "u2"), 1, "also what has not begun");
+    assert_eq!(execution.next(), (Next::Restart, Some("Node failure")));
+    let (_, progress) = execution.pass(&mut executor);
     assert_eq!((progress.pending, progress.skipped, progress.incomplete), (2, 2, 1));
-    assert!(walk.lines().iter().any(|line| line.contains("Failed resource op k1")));
+    assert!(execution.lines().iter().any(|line| line.contains("Failed resource op k1")));
 }
 
 #[test]
 fn lines_tell_what_is_waited_for() {
-    let mut walk = walk_with(r#"batch-limit="5""#, "1 start\n2 stop 3 < 1 9");
-    walk.pass(&mut Doer::default());
-    let lines = walk.lines();
+    let mut execution = execution_with(r#"batch-limit="5""#, "1 start\n2 stop 3 < 1 9");
+    execution.pass(&mut FakeExecutor::default());
+    let lines = execution.lines();
     assert_eq!(lines[0], "Graph 7 with 2 actions: batch-limit=5 jobs, network-delay=60000ms");
     let pad = |text: &str| format!("{text:<50}");
     let first = pad("In-flight resource op k1");
@@ -188,8 +190,8 @@ fn lines_tell_what_is_waited_for() {
     assert_eq!(lines[3], " * [Input  9]: Unresolved dependency resource op k9");
 }
 
-/// Graphs from a seed, without circles: nothing begins before what it waits
-/// for, never more at once than the limit, and all is done in the end.
+/// In random acyclic graphs, no action is initiated before its inputs are confirmed, the batch
+/// limit holds, and every action is executed.
 #[test]
 fn any_graph_is_walked_in_order() {
     for seed in 0..300 {
@@ -209,29 +211,29 @@ fn any_graph_is_walked_in_order() {
             lines.swap(place, other);
         }
         let limit = i32::try_from(rng.range(0, 4)).expect("small");
-        let mut walk = walk_with(&format!(r#"batch-limit="{limit}""#), &lines.join("\n"));
-        let mut doer = Doer::default();
+        let mut execution = execution_with(&format!(r#"batch-limit="{limit}""#), &lines.join("\n"));
+        let mut executor = FakeExecutor::default();
         let mut done = BTreeSet::new();
         for _ in 0..1000 {
-            let seen = doer.begun.len();
-            let (pass, _) = walk.pass(&mut doer);
-            assert!(limit < 1 || doer.under_way.len() <= limit.unsigned_abs() as usize);
-            for id in &doer.begun[seen..] {
-                let at = walk.find(*id).expect("there");
+            let seen = executor.initiated.len();
+            let (pass, _) = execution.pass(&mut executor);
+            assert!(limit < 1 || executor.in_flight.len() <= limit.unsigned_abs() as usize);
+            for id in &executor.initiated[seen..] {
+                let at = execution.find(*id).expect("there");
                 let waited_for = &inputs[usize::try_from(*id).expect("small")];
-                let before = |id: &u32| walk.is_confirmed(walk.find(*id).expect("there"));
+                let before = |id: &u32| execution.is_confirmed(execution.find(*id).expect("there"));
                 assert!(waited_for.iter().all(before), "seed {seed}");
                 assert!(done.insert(*id), "seed {seed}: begun twice");
-                assert!(walk.is_confirmed(at) || walk.is_under_way(at));
+                assert!(execution.is_confirmed(at) || execution.is_under_way(at));
             }
             match pass {
                 Pass::Complete => break,
-                Pass::Terminated => panic!("seed {seed}: {:?}", walk.lines()),
+                Pass::Terminated => panic!("seed {seed}: {:?}", execution.lines()),
                 Pass::Active | Pass::Pending => {}
             }
-            if !doer.under_way.is_empty() && rng.chance(700) {
-                let which = usize::try_from(rng.below(doer.under_way.len() as u64));
-                walk.confirm(doer.under_way.remove(which.expect("small")), false);
+            if !executor.in_flight.is_empty() && rng.chance(700) {
+                let which = usize::try_from(rng.below(executor.in_flight.len() as u64));
+                execution.confirm(executor.in_flight.remove(which.expect("small")), false);
             }
         }
         assert_eq!(done.len(), inputs.len() - 1, "seed {seed}");
@@ -240,13 +242,13 @@ fn any_graph_is_walked_in_order() {
 
 #[test]
 fn a_pass_does_not_examine_the_actions_of_a_full_node() {
-    let mut walk = walk("1 monitor\n2 monitor\n3 monitor");
-    let mut doer = Doer { full_node: "n2", ..Doer::default() };
-    assert_eq!(walk.pass(&mut doer).1.incomplete, 1);
-    assert_eq!(doer.begun, [1, 3]);
-    doer.full_node = "";
-    assert_eq!(walk.pass(&mut doer).1.pending, 3);
-    assert_eq!(doer.begun, [1, 3, 2]);
+    let mut execution = execution("1 monitor\n2 monitor\n3 monitor");
+    let mut executor = FakeExecutor { full_node: "n2", ..FakeExecutor::default() };
+    assert_eq!(execution.pass(&mut executor).1.incomplete, 1);
+    assert_eq!(executor.initiated, [1, 3]);
+    executor.full_node = "";
+    assert_eq!(execution.pass(&mut executor).1.pending, 3);
+    assert_eq!(executor.initiated, [1, 3, 2]);
 }
 
 #[test]
@@ -261,24 +263,24 @@ fn no_priority_carries_an_action_past_a_failure() {
         ("1 stop\n2 pseudo 1000000 < 1\n3 fence-guest < 2", &[2]),
     ];
     for (graph, followers) in cases {
-        let mut walk = walk(graph);
-        walk.pass(&mut Doer::default());
-        walk.confirm(walk.find(1).expect("there"), true);
-        walk.abort(1, Next::Restart, "Event failed");
-        let mut doer = Doer { at_once: true, ..Doer::default() };
-        while walk.pass(&mut doer).0 == Pass::Active {}
-        assert_eq!(doer.begun, followers, "{graph}");
-        assert!(walk.is_complete());
+        let mut execution = execution(graph);
+        execution.pass(&mut FakeExecutor::default());
+        execution.confirm(execution.find(1).expect("there"), true);
+        execution.abort(1, Next::Restart, "Event failed");
+        let mut executor = FakeExecutor { completes_at_once: true, ..FakeExecutor::default() };
+        while execution.pass(&mut executor).0 == Pass::Active {}
+        assert_eq!(executor.initiated, followers, "{graph}");
+        assert!(execution.is_complete());
     }
 }
 
 #[test]
 fn an_abort_stops_a_resource_of_infinite_priority() {
-    let mut walk = walk("1 start 1000000\n2 notify 1000000");
-    walk.abort(INFINITY, Next::Restart, "Quorum lost");
-    let mut doer = Doer::default();
-    walk.pass(&mut doer);
-    assert_eq!(doer.begun, [2]);
+    let mut execution = execution("1 start 1000000\n2 notify 1000000");
+    execution.abort(INFINITY, Next::Restart, "Quorum lost");
+    let mut executor = FakeExecutor::default();
+    execution.pass(&mut executor);
+    assert_eq!(executor.initiated, [2]);
 }
 
 #[cfg(debug_assertions)]

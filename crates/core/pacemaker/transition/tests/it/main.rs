@@ -1,4 +1,5 @@
-//! Graphs of the reference, read and written again.
+//! Reads and rewrites graphs, including those of upstream's scheduler cases, and checks the job
+//! limits.
 
 #![allow(clippy::disallowed_methods, reason = "a test reads its cases")]
 
@@ -10,19 +11,20 @@ use transition::{Graph, Input, Jobs, Walk};
 #[test]
 #[ignore = "needs upstream's scheduler cases"]
 fn graphs_of_the_reference_come_out_as_they_went_in() {
-    let folder = testkit::scheduler_cases().join("exp");
-    let mut files: Vec<PathBuf> = std::fs::read_dir(&folder)
-        .unwrap_or_else(|why| panic!("{}: {why}", folder.display()))
+    let dir = testkit::scheduler_cases().join("exp");
+    let mut files: Vec<PathBuf> = std::fs::read_dir(&dir)
+        .unwrap_or_else(|error| panic!("{}: {error}", dir.display()))
         .map(|entry| entry.expect("an entry").path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "exp"))
         .collect();
     files.sort();
-    assert!(files.len() > 700, "{} has {} graphs only", folder.display(), files.len());
+    assert!(files.len() > 700, "{} has {} graphs only", dir.display(), files.len());
     for file in files {
         let text = std::fs::read(&file).expect("readable");
-        let read = Document::parse(&text).unwrap_or_else(|why| panic!("{}: {why}", file.display()));
+        let read =
+            Document::parse(&text).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
         let graph =
-            Graph::read(read.root()).unwrap_or_else(|why| panic!("{}: {why}", file.display()));
+            Graph::read(read.root()).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
         let written = graph.to_document().expect("writable").to_text(Form::FORMATTED);
         assert_eq!(written, read.to_text(Form::FORMATTED), "{}", file.display());
         assert!(!graph.synapses.iter().any(|synapse| synapse.actions.is_empty()));
@@ -96,8 +98,8 @@ fn what_is_no_graph() {
         r#"<transition_graph transition_id="1" cluster-delay="1"><synapse id="-1"/></transition_graph>"#,
     ] {
         let document = Document::parse(text.as_bytes()).expect("well-formed");
-        let why = Graph::read(document.root()).expect_err(text).to_string();
-        assert!(why.starts_with("invalid transition graph"), "{why}");
+        let error = Graph::read(document.root()).expect_err(text).to_string();
+        assert!(error.starts_with("invalid transition graph"), "{error}");
     }
     let odd = r#"<transition_graph transition_id="1" cluster-delay="x" batch-limit="-9"><synapse id="0">
         <action_set><rsc_op/><rsc_op id="x"/><strange id="1"/></action_set></synapse></transition_graph>"#;
