@@ -1,13 +1,13 @@
-//! What is carried out of a transition, action by action.
+//! [STATUS-8] The lines that `crm_simulate` prints for the actions that it executes.
 
 use pcmk_types::Task;
 use transition::{Action, Kind};
 
 use crate::Element;
 
-/// The line that tells of an action: `Resource action: db  start on node1`.
-/// `resource` is the name that the resource is known by. Of a demand to look for
-/// all resources again nothing is told.
+/// The line for one action, such as `Resource action: db  start on node1`. `resource` is the name
+/// to show for its resource. A request to probe again has no line.
+#[deprecated = "later:executed=executed_action_line"]
 pub fn executed(action: &Action, resource: Option<&str>) -> Option<String> {
     let header = &action.header;
     if header.operation == Task::ProbeAgain {
@@ -26,18 +26,20 @@ pub fn executed(action: &Action, resource: Option<&str>) -> Option<String> {
             format!("Resource action: {resource:<15} {}{interval}{on}", header.operation)
         }
         Kind::Cluster if is_fencing(action) => {
-            let how = action.meta("stonith_action").unwrap_or("(null)");
-            format!("Fencing {} ({how})", node.unwrap_or("(null)"))
+            let fence_action = action.meta("stonith_action").unwrap_or("(null)");
+            format!("Fencing {} ({fence_action})", node.unwrap_or("(null)"))
         }
         Kind::Cluster => {
-            let of = action.resource.as_ref();
-            let of = of.map_or(String::new(), |resource| format!(" for {}", resource.id));
-            format!("Cluster action:  {}{of}{on}", header.operation)
+            let resource = action.resource.as_ref();
+            let resource =
+                resource.map_or(String::new(), |resource| format!(" for {}", resource.id));
+            format!("Cluster action:  {}{resource}{on}", header.operation)
         }
     })
 }
 
-/// The same as XML.
+/// As [`executed_action_line`], in XML.
+#[deprecated = "later:executed_xml=executed_action_xml"]
 pub fn executed_xml(action: &Action, resource: Option<&str>) -> Option<Element> {
     let header = &action.header;
     if header.operation == Task::ProbeAgain {

@@ -1,4 +1,4 @@
-//! Where resources must not run.
+//! The "Negative Location Constraints" section.
 
 use sched_model::{Cluster, NodeIdx, RscIdx};
 
@@ -6,18 +6,16 @@ use crate::entry::Entry;
 use crate::report::Report;
 use crate::{Element, node_name};
 
-/// What a constraint says against a resource on a node.
+/// A location constraint with a negative score for a resource on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ban {
-    /// The constraint, or the rule in it.
+    /// The ID of the constraint or of its rule.
     pub constraint: String,
-    /// The resource.
     pub rsc: RscIdx,
-    /// The node.
     pub node: NodeIdx,
-    /// Below zero.
+    /// Always negative.
     pub score: i32,
-    /// It must not be promoted there, but may run.
+    /// Whether the ban applies only to the promoted role.
     pub promoted_only: bool,
 }
 
@@ -25,12 +23,14 @@ impl Report<'_> {
     fn shown_bans<'a>(&'a self, cluster: &'a Cluster) -> impl Iterator<Item = &'a Ban> {
         self.bans.iter().filter(|ban| {
             let outermost = cluster.uber_parent(ban.rsc);
-            let asked = |rsc: RscIdx| self.only.resources.resource(cluster[rsc].shown_id());
-            ban.constraint.starts_with(self.ban_prefix) && (asked(ban.rsc) || asked(outermost))
+            let is_selected =
+                |rsc: RscIdx| self.filter.resources.accepts_resource(cluster[rsc].shown_id());
+            ban.constraint.starts_with(self.ban_prefix)
+                && (is_selected(ban.rsc) || is_selected(outermost))
         })
     }
 
-    /// The bans; nothing where there are none.
+    /// The section, or nothing if no ban is shown.
     pub(crate) fn ban_list(&self, cluster: &Cluster) -> Vec<Entry> {
         let lines = self.shown_bans(cluster).map(|ban| {
             let node = node_name(cluster, ban.node, self.show.node_ids);
@@ -46,7 +46,7 @@ impl Report<'_> {
         }
     }
 
-    /// The same as XML.
+    /// As [`Self::ban_list`], in XML.
     pub(crate) fn ban_list_xml(&self, cluster: &Cluster) -> Option<Element> {
         let elements = self.shown_bans(cluster).map(|ban| {
             Element::new("ban")

@@ -1,4 +1,4 @@
-//! Bundles: a line for each replica, or all that it is made of.
+//! [STATUS-4] Formats a bundle, with one line for each replica or with all of its parts.
 
 use sched_model::resource::Replica;
 use sched_model::{Cluster, RscFlags, RscIdx};
@@ -6,62 +6,66 @@ use sched_model::{Cluster, RscFlags, RscIdx};
 use crate::entry::Entry;
 use crate::{Only, Show, primitive, resources};
 
-pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Entry> {
+pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
     let resource = &cluster[rsc];
     let bundle = resource.as_bundle()?;
-    if !only.has(cluster, rsc, true) {
+    if !filter.includes(cluster, rsc, true) {
         return None;
     }
-    let mut headed = false;
+    let mut has_title = false;
     let mut entries = Vec::new();
-    for replica in shown_replicas(cluster, rsc, only) {
-        let parts = shown_parts(cluster, rsc, replica, only);
-        headed = true;
-        if show.implicit || !only.names(resource) {
+    for replica in shown_replicas(cluster, rsc, filter) {
+        let parts = shown_parts(cluster, rsc, replica, filter);
+        has_title = true;
+        if show.implicit || !filter.names_directly(resource) {
             let several = bundle.replicas.len() > 1;
             let title = several.then(|| format!("Replica[{}]", replica.offset));
             let show = Show { implicit: true, ..show };
             let inside =
-                parts.iter().filter_map(|part| resources::entry(cluster, *part, only, show));
+                parts.iter().filter_map(|part| resources::entry(cluster, *part, filter, show));
             entries.push(Entry::Part { title, entries: inside.collect() });
         } else {
-            entries.extend(in_short(cluster, replica, show));
+            entries.extend(replica_line(cluster, replica, show));
         }
     }
-    headed.then(|| Entry::list(title(cluster, rsc, show), entries))
+    has_title.then(|| Entry::list(title(cluster, rsc, show), entries))
 }
 
-/// The replicas that are shown.
+/// The replicas that pass the filter.
 pub(crate) fn shown_replicas<'c>(
     cluster: &'c Cluster,
     rsc: RscIdx,
-    only: &Only,
+    filter: &Only,
 ) -> Vec<&'c Replica> {
-    let whole = only.names(&cluster[rsc]);
+    let is_bundle_selected = filter.names_directly(&cluster[rsc]);
     let replicas = cluster[rsc].as_bundle().into_iter().flat_map(|bundle| &bundle.replicas);
     let shown = |replica: &&Replica| {
-        !only.is_elsewhere(cluster, replica.container)
-            && (whole || !shown_parts(cluster, rsc, replica, only).is_empty())
+        !filter.runs_only_on_hidden_nodes(cluster, replica.container)
+            && (is_bundle_selected || !shown_parts(cluster, rsc, replica, filter).is_empty())
     };
     replicas.filter(shown).collect()
 }
 
-/// What a replica is made of, as far as it is shown: address, primitive,
-/// container, connection.
+/// The parts of a replica that pass the filter, in the order: IP address, primitive, container,
+/// connection.
 pub(crate) fn shown_parts(
     cluster: &Cluster,
     rsc: RscIdx,
     replica: &Replica,
-    only: &Only,
+    filter: &Only,
 ) -> Vec<RscIdx> {
-    let whole = only.names(&cluster[rsc]);
+    let is_bundle_selected = filter.names_directly(&cluster[rsc]);
     let parts = [replica.ip, replica.child, Some(replica.container), replica.remote];
-    parts.into_iter().flatten().filter(|part| only.has(cluster, *part, whole)).collect()
+    parts
+        .into_iter()
+        .flatten()
+        .filter(|part| filter.includes(cluster, *part, is_bundle_selected))
+        .collect()
 }
 
-/// The primitive inside (or the container), under the replica's name and with
-/// its address, where the container is.
-fn in_short(cluster: &Cluster, replica: &Replica, show: Show) -> Option<Entry> {
+/// A replica in one line: the state of its primitive, or else of its container, with the replica's
+/// name, address and host.
+fn replica_line(cluster: &Cluster, replica: &Replica, show: Show) -> Option<Entry> {
     let rsc = replica.child.unwrap_or(replica.container);
     let named = &cluster[replica.remote.unwrap_or(replica.container)];
     let mut name = named.shown_id().to_string();

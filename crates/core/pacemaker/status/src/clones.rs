@@ -1,4 +1,4 @@
-//! Clones: instances that are alike in one line, others each for itself.
+//! [STATUS-3] Formats a clone. Equivalent instances share a line, and the others have their own.
 
 use std::collections::BTreeMap;
 
@@ -10,43 +10,55 @@ use crate::entry::Entry;
 use crate::resources::{NodeKey, common_notes, in_parentheses};
 use crate::{Only, Show, primitive, resources};
 
-pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Entry> {
-    if !only.has(cluster, rsc, true) {
+pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
+    if !filter.includes(cluster, rsc, true) {
         return None;
     }
-    let mut list =
-        Instances { cluster, rsc, only, show, ..Instances::of(cluster, rsc, only, show) };
-    for child in instances(cluster, rsc, only) {
+    let mut list = CloneLines::new(cluster, rsc, filter, show);
+    for child in instances(cluster, rsc, filter) {
         list.add(child);
     }
     list.finish()
 }
 
-/// The instances that are shown.
-pub(crate) fn instances(cluster: &Cluster, rsc: RscIdx, only: &Only) -> Vec<RscIdx> {
-    let whole = only.names(&cluster[rsc]);
-    let shown =
-        |child: &RscIdx| !only.is_elsewhere(cluster, *child) && only.has(cluster, *child, whole);
+/// The instances that pass the filter.
+pub(crate) fn instances(cluster: &Cluster, rsc: RscIdx, filter: &Only) -> Vec<RscIdx> {
+    let is_clone_selected = filter.names_directly(&cluster[rsc]);
+    let shown = |child: &RscIdx| {
+        !filter.runs_only_on_hidden_nodes(cluster, *child)
+            && filter.includes(cluster, *child, is_clone_selected)
+    };
     cluster[rsc].children.iter().copied().filter(shown).collect()
 }
 
-struct Instances<'a> {
+/// Collects the lines of a clone's entry.
+struct CloneLines<'a> {
     cluster: &'a Cluster,
     rsc: RscIdx,
-    only: &'a Only,
+    filter: &'a Only,
     show: Show,
-    headed: bool,
+    has_title: bool,
     lines: Vec<Entry>,
     promoted: Vec<NodeIdx>,
     started: Vec<NodeIdx>,
-    /// Where it is stopped (or which instances are), and how that is said.
+    /// The status text for each node on which the clone is stopped, or for each stopped instance.
     stopped: Option<BTreeMap<String, String>>,
 }
 
-impl<'a> Instances<'a> {
-    fn of(cluster: &'a Cluster, rsc: RscIdx, only: &'a Only, show: Show) -> Self {
+impl<'a> CloneLines<'a> {
+    fn new(cluster: &'a Cluster, rsc: RscIdx, filter: &'a Only, show: Show) -> Self {
         let (lines, promoted, started) = (Vec::new(), Vec::new(), Vec::new());
-        Self { cluster, rsc, only, show, headed: false, lines, promoted, started, stopped: None }
+        Self {
+            cluster,
+            rsc,
+            filter,
+            show,
+            has_title: false,
+            lines,
+            promoted,
+            started,
+            stopped: None,
+        }
     }
 
     fn is(&self, flags: RscFlags) -> bool {
@@ -54,38 +66,38 @@ impl<'a> Instances<'a> {
     }
 
     fn add(&mut self, child: RscIdx) {
-        if self.stands_alone(child) || self.show.clone_detail {
-            self.headed = true;
-            let all = self.only.all_resources();
+        if self.needs_own_line(child) || self.show.clone_detail {
+            self.has_title = true;
+            let all = self.filter.all_resources();
             self.lines.extend(resources::entry(self.cluster, child, &all, self.show));
         }
     }
 
-    /// Whether an instance has a line of its own; else it is counted.
-    fn stands_alone(&mut self, child: RscIdx) -> bool {
+    /// Whether an instance needs its own line. If not, it is added to one of the shared lists.
+    fn needs_own_line(&mut self, child: RscIdx) -> bool {
         let cluster = self.cluster;
         let resource = &cluster[child];
-        let partly = cluster.is_active(child, false);
+        let is_partly_active = cluster.is_active(child, false);
         if self.is(RscFlags::UNIQUE) {
-            return partly || !self.is(RscFlags::REMOVED);
+            return is_partly_active || !self.is(RscFlags::REMOVED);
         }
         if self.show.pending
             && resource.pending_task.as_ref().is_some_and(|task| task.as_str() != "probe")
         {
             return true;
         }
-        if !partly {
-            let told = self.show.inactive && !self.show.clone_detail;
-            if told && !resource.is(RscFlags::REMOVED) {
+        if !is_partly_active {
+            let lists_stopped = self.show.inactive && !self.show.clone_detail;
+            if lists_stopped && !resource.is(RscFlags::REMOVED) {
                 let stopped = self.stopped.get_or_insert_default();
                 stopped.insert(resource.id.to_string(), "Stopped".to_string());
             }
             return false;
         }
-        let odd = cluster.any_has(child, RscFlags::REMOVED)
+        let is_unusual = cluster.any_has(child, RscFlags::REMOVED)
             || !cluster.all_have(child, RscFlags::MANAGED)
             || cluster.any_has(child, RscFlags::FAILED);
-        if odd || !cluster.is_active(child, true) {
+        if is_unusual || !cluster.is_active(child, true) {
             return true;
         }
         let Some(node) = cluster.location(child, Whence::Current) else { return true };
@@ -111,7 +123,7 @@ impl<'a> Instances<'a> {
                 self.add_stopped(active);
             }
         }
-        self.headed.then(|| Entry::list(self.title(), self.lines))
+        self.has_title.then(|| Entry::list(self.title(), self.lines))
     }
 
     fn started_text(&self) -> &'static str {
@@ -124,7 +136,7 @@ impl<'a> Instances<'a> {
         }
     }
 
-    /// The role that is wished for the clone, or else for an instance.
+    /// The `target-role` of the clone, or else of its first instance.
     fn configured_role(&self) -> Role {
         let resource = &self.cluster[self.rsc];
         let of_instance = || {
@@ -134,34 +146,34 @@ impl<'a> Instances<'a> {
         Role::parse(resource.meta("target-role").or_else(of_instance))
     }
 
-    /// A line of nodes; tells how many there are.
+    /// Adds the line of the nodes that have this role, and returns how many it lists.
     fn add_nodes(&mut self, role: &str, nodes: &[NodeIdx]) -> usize {
         let mut names: Vec<&str> = nodes.iter().map(|node| &*self.cluster[*node].name).collect();
         names.sort_by(|left, right| NodeKey(left).cmp(&NodeKey(right)));
-        names.retain(|name| self.only.has_node(name));
+        names.retain(|name| self.filter.includes_node(name));
         if !names.is_empty() {
-            self.headed = true;
+            self.has_title = true;
             self.lines.push(Entry::item(format!("{role}: [ {} ]", names.join(" "))));
         }
         names.len()
     }
 
-    /// Where it is not active. Instances that are alike are told by the nodes
-    /// that have none.
+    /// Adds the lines for inactive instances. For an anonymous clone they list the nodes that have
+    /// no instance.
     fn add_stopped(&mut self, active: usize) {
         let resource = &self.cluster[self.rsc];
         let max = resource.as_clone().map_or(0, |clone| clone.max);
-        let more = usize::try_from(max).unwrap_or(0) > active;
-        if !self.is(RscFlags::UNIQUE) && more {
-            let stopped = self.nodes_without();
+        let has_inactive = usize::try_from(max).unwrap_or(0) > active;
+        if !self.is(RscFlags::UNIQUE) && has_inactive {
+            let stopped = self.inactive_nodes();
             self.stopped = (!stopped.is_empty()).then_some(stopped);
         }
         let Some(stopped) = self.stopped.take() else {
-            // A clone without instances is a title alone.
-            self.headed |= active == 0;
+            // A clone without instances still has its title.
+            self.has_title |= active == 0;
             return;
         };
-        self.headed = true;
+        self.has_title = true;
         let mut by_status: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (name, status) in stopped {
             by_status.entry(status).or_default().push(name);
@@ -172,7 +184,7 @@ impl<'a> Instances<'a> {
         }
     }
 
-    fn nodes_without(&self) -> BTreeMap<String, String> {
+    fn inactive_nodes(&self) -> BTreeMap<String, String> {
         let resource = &self.cluster[self.rsc];
         let mut nodes = resource.allowed.nodes();
         if nodes.is_empty() {
@@ -181,7 +193,7 @@ impl<'a> Instances<'a> {
         let running = &resource.running_on;
         nodes.retain(|node| {
             let name = &self.cluster[*node].name;
-            !running.contains(node) && self.only.has_node(name)
+            !running.contains(node) && self.filter.includes_node(name)
         });
         let disabled = self.configured_role() == Role::Stopped;
         let status =
@@ -205,8 +217,8 @@ impl<'a> Instances<'a> {
             notes.push("unique".to_string());
         }
         notes.extend(common_notes(self.cluster, self.rsc));
-        let of = resource.def.children.first().map_or("", |of| &of.id);
+        let child = resource.def.children.first().map_or("", |child| &child.id);
         let notes = in_parentheses(self.cluster, self.rsc, &notes, self.show);
-        format!("Clone Set: {} [{of}]{notes}", resource.id)
+        format!("Clone Set: {} [{child}]{notes}", resource.id)
     }
 }

@@ -1,57 +1,53 @@
-//! Sections as nested lists, and their text.
+//! The tree of lists and lines that text and HTML output are rendered from.
 
-/// A line, or a list of them.
+/// A line, or a list of lines and lists.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Entry=OutputItem"]
 pub enum Entry {
-    /// A list with its title.
+    /// A list with a title.
     List {
-        /// Without the colon.
+        /// The title, without the colon that text output adds.
         title: String,
-        /// What is in it.
         entries: Vec<Entry>,
     },
-    /// A line. In HTML of this class, where it has one.
+    /// A single line.
     Item {
-        /// Its text.
         text: String,
-        /// The class of what it says: `rsc-ok`, `online`, ...
+        /// The CSS class for HTML output, such as `rsc-ok` or `online`.
         class: Option<&'static str>,
     },
-    /// A line in parts, each with its class, and what stands below it; HTML alone
-    /// keeps them apart.
+    /// A line that consists of spans, each with an optional CSS class. Text output concatenates
+    /// them.
     Spans {
-        /// The parts.
         spans: Vec<(Option<&'static str>, String)>,
-        /// What stands below.
+        /// The items that are nested below the line.
         entries: Vec<Entry>,
     },
-    /// A part of a list: in text a line, and the rest further in; in HTML a list,
-    /// or the rest alone where there is no title.
+    /// A sublist whose title is optional and has no colon. Without a title, HTML output puts the
+    /// items directly into the enclosing list.
+    #[deprecated = "later:Part=Sublist"]
     Part {
-        /// What it is called.
         title: Option<String>,
-        /// What is in it.
         entries: Vec<Entry>,
     },
-    /// A line that belongs to no list; HTML has none of them.
+    /// An unindented line that appears only in text output.
+    #[deprecated = "later:Aside=TextOnly"]
     Aside(String),
-    /// An empty line.
     Blank,
 }
 
 impl Entry {
-    /// A line without a class.
+    /// A line without a CSS class.
     pub(crate) fn item(text: impl Into<String>) -> Self {
         Self::Item { text: text.into(), class: None }
     }
 
-    /// A list with a title.
     pub fn list(title: impl Into<String>, entries: Vec<Self>) -> Self {
         Self::List { title: title.into(), entries }
     }
 
-    /// As text, `depth` levels in: titles and lines with stars, but for the
-    /// outermost.
+    /// Renders the item as text, indented by `depth` levels. Lines below the top level have a
+    /// bullet.
     pub fn write(&self, depth: usize, into: &mut String) {
         let indent = |into: &mut String| {
             into.push_str(&"  ".repeat(depth));
@@ -101,7 +97,7 @@ impl Entry {
 }
 
 impl Entry {
-    /// As plain text: the lines alone, without titles, stars and blanks before them.
+    /// Renders only the lines, without list titles, bullets or indentation.
     pub fn write_plain(&self, into: &mut String) {
         let (line, entries): (Option<&str>, &[Self]) = match self {
             Self::Blank => (Some(""), &[]),
@@ -121,7 +117,7 @@ impl Entry {
     }
 }
 
-/// Puts a section behind others, a blank line between them.
+/// Appends a section, separated from the previous one by a blank line.
 pub(crate) fn join(entries: &mut Vec<Entry>, section: Vec<Entry>) {
     if !entries.is_empty() && !section.is_empty() {
         entries.push(Entry::Blank);

@@ -1,4 +1,4 @@
-//! Operations that failed, one by one.
+//! [STATUS-11] The "Failed Resource Actions" section.
 
 use ha_xml::NodeRef;
 use pcmk_types::interval::readable_interval;
@@ -11,28 +11,33 @@ use sched_model::history::FailedOp;
 use crate::entry::Entry;
 use crate::{Element, Only};
 
-/// What is told of a failure beside what the model keeps.
-struct Times<'a> {
+/// An operation's `queue-time` and `exec-time`, which the model does not keep.
+struct Durations<'a> {
     queued: Option<&'a str>,
-    ran: Option<&'a str>,
+    executed: Option<&'a str>,
 }
 
-/// The operations that failed, with the details of their entries in the history.
-/// `local` shows a moment, in seconds since 1970, as C's `ctime` does.
+/// The failed operations, with all details of their history entries. `format_time` formats seconds
+/// since the epoch as C's `ctime` does.
 pub fn failed_action_list(
     cluster: &Cluster,
-    only: &Only,
-    local: &dyn Fn(i64) -> String,
+    filter: &Only,
+    format_time: &dyn Fn(i64) -> String,
 ) -> Vec<Entry> {
-    let lines: Vec<Entry> =
-        shown(cluster, only).map(|failed| Entry::item(line(cluster, failed, local))).collect();
+    let lines: Vec<Entry> = shown_failures(cluster, filter)
+        .map(|failed| Entry::item(detailed_line(cluster, failed, format_time)))
+        .collect();
     if lines.is_empty() { lines } else { vec![Entry::list("Failed Resource Actions", lines)] }
 }
 
-fn line(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> String {
+fn detailed_line(
+    cluster: &Cluster,
+    failed: &FailedOp,
+    format_time: &dyn Fn(i64) -> String,
+) -> String {
     let entry = &failed.entry;
     let rc = entry.rc.unwrap_or(0);
-    let times = times(cluster, failed);
+    let durations = durations(cluster, failed);
     let mut text = format!(
         "{} on {} '{}' ({rc}): call={}, status='{}'",
         entry.history_key().unwrap_or("unknown operation"),
@@ -45,9 +50,9 @@ fn line(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> 
         text.push_str(&format!(", exitreason='{why}'"));
     }
     if let Some(when) = entry.recorded_change() {
-        text.push_str(&format!(", last-rc-change='{}'", local(when)));
+        text.push_str(&format!(", last-rc-change='{}'", format_time(when)));
     }
-    for (name, time) in [("queued", times.queued), ("exec", times.ran)] {
+    for (name, time) in [("queued", durations.queued), ("exec", durations.executed)] {
         if let Some(time) = time.filter(|time| !time.is_empty()) {
             text.push_str(&format!(", {name}={time}ms"));
         }
@@ -55,18 +60,19 @@ fn line(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> 
     text
 }
 
-/// The operations that failed, each in a sentence. `local` as above.
+/// As [`failed_action_list`], with one readable sentence for each failure.
 pub fn failed_action_sentences(
     cluster: &Cluster,
-    only: &Only,
-    local: &dyn Fn(i64) -> String,
+    filter: &Only,
+    format_time: &dyn Fn(i64) -> String,
 ) -> Vec<Entry> {
-    let lines: Vec<Entry> =
-        shown(cluster, only).map(|failed| Entry::item(sentence(cluster, failed, local))).collect();
+    let lines: Vec<Entry> = shown_failures(cluster, filter)
+        .map(|failed| Entry::item(sentence(cluster, failed, format_time)))
+        .collect();
     if lines.is_empty() { lines } else { vec![Entry::list("Failed Resource Actions", lines)] }
 }
 
-fn sentence(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> String {
+fn sentence(cluster: &Cluster, failed: &FailedOp, format_time: &dyn Fn(i64) -> String) -> String {
     let entry = &failed.entry;
     let key = entry.history_key().and_then(|key| parse_op_key(key));
     let (rsc, task, interval_ms) =
@@ -93,29 +99,30 @@ fn sentence(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String)
             status.text_at(cluster.feature_set)
         ));
     }
-    text.extend(entry.recorded_change().map(|when| format!(" at {}", local(when))));
-    let ran = times(cluster, failed).ran.and_then(pcmk_types::number::integer);
-    if let Some(ran_ms) = ran.and_then(|ms| u64::try_from(ms).ok()).filter(|ms| *ms > 0) {
-        text.push_str(&format!(" after {}", readable_interval(ran_ms)));
+    text.extend(entry.recorded_change().map(|when| format!(" at {}", format_time(when))));
+    let executed = durations(cluster, failed).executed.and_then(pcmk_types::number::integer);
+    if let Some(exec_ms) = executed.and_then(|ms| u64::try_from(ms).ok()).filter(|ms| *ms > 0) {
+        text.push_str(&format!(" after {}", readable_interval(exec_ms)));
     }
     text
 }
 
-/// The same as XML. `local` shows a moment with the offset of the time zone.
+/// As [`failed_action_list`], in XML. Here `format_time` must include the UTC offset.
 pub fn failed_action_list_xml(
     cluster: &Cluster,
-    only: &Only,
-    local: &dyn Fn(i64) -> String,
+    filter: &Only,
+    format_time: &dyn Fn(i64) -> String,
 ) -> Option<Element> {
     if cluster.failed.is_empty() {
         return None;
     }
-    let failures: Vec<Element> =
-        shown(cluster, only).map(|failed| element(cluster, failed, local)).collect();
+    let failures: Vec<Element> = shown_failures(cluster, filter)
+        .map(|failed| element(cluster, failed, format_time))
+        .collect();
     (!failures.is_empty()).then(|| Element::new("failures").with_children(failures))
 }
 
-fn element(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> Element {
+fn element(cluster: &Cluster, failed: &FailedOp, format_time: &dyn Fn(i64) -> String) -> Element {
     let entry = &failed.entry;
     let rc = entry.rc.unwrap_or(0);
     let name = if entry.key().is_some() { "op_key" } else { "id" };
@@ -128,27 +135,30 @@ fn element(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) 
         .with_opt("call", entry.call_id_text())
         .with("status", entry.status.unwrap_or(ExecStatus::Done).text_at(cluster.feature_set));
     let Some(when) = entry.recorded_change().filter(|when| *when > 0) else { return element };
-    let times = times(cluster, failed);
+    let durations = durations(cluster, failed);
     element
-        .with("last-rc-change", local(when))
-        .with_opt("queued", times.queued)
-        .with_opt("exec", times.ran)
+        .with("last-rc-change", format_time(when))
+        .with_opt("queued", durations.queued)
+        .with_opt("exec", durations.executed)
         .with("interval", entry.interval_ms.to_string())
         .with_opt("task", entry.task.as_ref().map(Task::as_str))
 }
 
-/// Those that are asked for; of probes only what means more than that nothing is there.
-fn shown<'a>(cluster: &'a Cluster, only: &'a Only) -> impl Iterator<Item = &'a FailedOp> {
+/// The failures that pass the filter, without probes that are treated as "not running".
+fn shown_failures<'a>(
+    cluster: &'a Cluster,
+    filter: &'a Only,
+) -> impl Iterator<Item = &'a FailedOp> {
     cluster.failed.iter().filter(|failed| {
-        let of = failed.entry.history_key().and_then(|key| parse_op_key(key));
-        only.has_node(&failed.node)
+        let key_parts = failed.entry.history_key().and_then(|key| parse_op_key(key));
+        filter.includes_node(&failed.node)
             && !failed.entry.is_masked_probe()
-            && of.is_some_and(|(rsc, ..)| only.resources.resource(rsc))
+            && key_parts.is_some_and(|(rsc, ..)| filter.resources.accepts_resource(rsc))
     })
 }
 
-/// How long it waited and ran, as its entry has it.
-fn times<'a>(cluster: &'a Cluster, failed: &FailedOp) -> Times<'a> {
+/// Looks up an operation's durations in the CIB.
+fn durations<'a>(cluster: &'a Cluster, failed: &FailedOp) -> Durations<'a> {
     let status = cluster.document.root().child("status");
     let states = status.into_iter().flat_map(NodeRef::elements);
     let of_node = |state: &NodeRef<'_>| {
@@ -162,5 +172,5 @@ fn times<'a>(cluster: &'a Cluster, failed: &FailedOp) -> Times<'a> {
     });
     let found = entries.next();
     let time = |name| found.and_then(|entry| entry.attr(name));
-    Times { queued: time("queue-time"), ran: time("exec-time") }
+    Durations { queued: time("queue-time"), executed: time("exec-time") }
 }

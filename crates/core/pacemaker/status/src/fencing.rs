@@ -1,4 +1,4 @@
-//! Which nodes were fenced, as the fencer tells it.
+//! [STATUS-12] The fencing history sections.
 
 use std::cmp::Reverse;
 
@@ -6,64 +6,61 @@ use crate::entry::Entry;
 use crate::report::Report;
 use crate::{Element, Sections};
 
-/// How fencing went.
+/// The state of a fencing action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FenceState {
-    /// It succeeded.
     Succeeded,
-    /// It failed.
     Failed,
-    /// It is under way; the number is the fencer's.
+    /// The action is in progress. The number is the fencer's internal state.
     Pending(i32),
 }
 
-/// One fencing of a node.
+/// One entry of the fencer's history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FenceEvent {
-    /// `reboot`, `off`, `on`.
+    /// `reboot`, `off` or `on`.
     pub action: String,
-    /// The node that it is about.
+    /// The node to be fenced.
     pub target: String,
-    /// Who asked for it.
+    /// The client that requested the action.
     pub client: String,
-    /// Where that was.
+    /// The node on which the request was made.
     pub origin: String,
-    /// The node that did it.
+    /// The node that executed the action.
     pub delegate: Option<String>,
-    /// How it went.
     pub state: FenceState,
-    /// Why it failed.
+    /// The reason for a failure.
     pub reason: Option<String>,
-    /// When it ended: seconds since 1970, and nanoseconds.
+    /// When the action completed, as seconds since the epoch and nanoseconds.
     pub completed: (i64, u32),
 }
 
-/// Brings a history into the order in which it is shown: what is under way, then
-/// the newest first.
+/// Sorts a history for display: pending actions first, then the others from newest to oldest.
 pub fn sort_fencing(history: Vec<FenceEvent>) -> Vec<FenceEvent> {
-    let (pending, mut over): (Vec<_>, Vec<_>) =
+    let (pending, mut finished): (Vec<_>, Vec<_>) =
         history.into_iter().partition(FenceEvent::is_pending);
-    over.sort_by_key(|event| Reverse(event.completed));
-    pending.into_iter().rev().chain(over).collect()
+    finished.sort_by_key(|event| Reverse(event.completed));
+    pending.into_iter().rev().chain(finished).collect()
 }
 
-/// Leaves of a sorted history what is under way, and the newest of all that are alike:
-/// the same action on the same node that ended alike, by the same node where it failed.
+/// Reduces a sorted history to the pending actions and the newest of each set of equivalent ones.
+/// Actions are equivalent if they have the same type, target and result, and for failures also the
+/// same delegate.
 pub fn reduce_fencing(history: &mut Vec<FenceEvent>) {
-    let alike = |one: &FenceEvent, two: &FenceEvent| {
-        let by_same = match (&one.delegate, &two.delegate) {
+    let is_equivalent = |one: &FenceEvent, two: &FenceEvent| {
+        let same_delegate = match (&one.delegate, &two.delegate) {
             (Some(one), Some(two)) => one.eq_ignore_ascii_case(two),
             (one, two) => one == two,
         };
         !one.is_pending()
             && one.state == two.state
-            && (one.state == FenceState::Succeeded || by_same)
+            && (one.state == FenceState::Succeeded || same_delegate)
             && one.target.eq_ignore_ascii_case(&two.target)
             && one.action == two.action
     };
     let mut kept: Vec<FenceEvent> = Vec::new();
     for event in history.drain(..) {
-        if !kept.iter().any(|newer| alike(newer, &event)) {
+        if !kept.iter().any(|newer| is_equivalent(newer, &event)) {
             kept.push(event);
         }
     }
@@ -83,9 +80,9 @@ impl FenceEvent {
         }
     }
 
-    /// The node that did later, in a sorted history, what failed here: the same node
-    /// rather than another.
-    fn done_later<'a>(&self, newer: &'a [Self]) -> Option<&'a str> {
+    /// The delegate of a later successful attempt at this action. An attempt by the same delegate
+    /// is preferred.
+    fn later_success<'a>(&self, newer: &'a [Self]) -> Option<&'a str> {
         let same = |other: &&Self| {
             other.state == FenceState::Succeeded
                 && other.target.eq_ignore_ascii_case(&self.target)
@@ -112,8 +109,8 @@ impl Report<'_> {
         (!event.is_pending()).then(|| with_micros(&(self.clock.dated)(seconds), nanos))
     }
 
-    /// A sentence about a fencing; `newer` is what stands before it in the history.
-    fn fenced(&self, event: &FenceEvent, newer: &[FenceEvent]) -> Entry {
+    /// The line for one event. `newer` holds the events before it in the sorted history.
+    fn event_line(&self, event: &FenceEvent, newer: &[FenceEvent]) -> Entry {
         let action = match event.action.as_str() {
             "on" => "unfencing",
             "off" => "turning off",
@@ -128,7 +125,7 @@ impl Report<'_> {
         let reason = event.reason.as_ref().filter(|_| failed);
         let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
         let delegate = event.delegate.as_ref().filter(|_| !event.is_pending());
-        let is_whole = self.sections.all(Sections::FENCING);
+        let is_full_history = self.sections.contains(Sections::FENCING);
         let (client, origin) = (&event.client, &event.origin);
         let mut text = format!("{action} of {}", event.target);
         if self.details {
@@ -136,53 +133,54 @@ impl Report<'_> {
             text.extend(delegate.map(|node| format!("delegate={node}, ")));
             text.push_str(&format!("client={client}, origin={origin}"));
             if let Some(time) = self.completed(event) {
-                let what = match (is_whole, failed) {
+                let label = match (is_full_history, failed) {
                     (true, _) => "completed",
                     (false, true) => "last-failed",
                     (false, false) => "last-successful",
                 };
-                text.push_str(&format!(", {what}='{time}'"));
+                text.push_str(&format!(", {label}='{time}'"));
             }
         } else {
             text.extend(delegate.map(|node| format!(" by {node}")));
-            let last = if is_whole { "" } else { " last" };
+            let last = if is_full_history { "" } else { " last" };
             text.push_str(&format!(" for {client}@{origin}{last} {state}{reason}"));
             text.extend(self.completed(event).map(|time| format!(" at {time}")));
         }
-        if let Some(node) = event.done_later(newer).filter(|_| failed) {
+        if let Some(node) = event.later_success(newer).filter(|_| failed) {
             text.push_str(&format!(" (a later attempt from {node} succeeded)"));
         }
         Entry::Item { text, class: Some(event.class()) }
     }
 
-    fn fencing_list(&self, title: &str, which: impl Fn(&FenceEvent) -> bool) -> Vec<Entry> {
-        let history = self.fencing.as_ref().and_then(|told| told.as_ref().ok());
+    fn fencing_list(&self, title: &str, is_selected: impl Fn(&FenceEvent) -> bool) -> Vec<Entry> {
+        let history = self.fencing.as_ref().and_then(|result| result.as_ref().ok());
         let history = history.map_or(&[][..], Vec::as_slice);
-        let shown = |event: &FenceEvent| self.only.has_node(&event.target) && which(event);
+        let shown =
+            |event: &FenceEvent| self.filter.includes_node(&event.target) && is_selected(event);
         let lines = history.iter().enumerate().filter(|(_, event)| shown(event));
         let lines: Vec<Entry> =
-            lines.map(|(at, event)| self.fenced(event, &history[..at])).collect();
+            lines.map(|(at, event)| self.event_line(event, &history[..at])).collect();
         if lines.is_empty() { lines } else { vec![Entry::list(title, lines)] }
     }
 
-    /// Fencing that failed, or that nothing is known of it.
+    /// The failed fencing actions, or the error if the history could not be retrieved.
     pub(crate) fn failed_fencing(&self) -> Vec<Entry> {
         const TITLE: &str = "Failed Fencing Actions";
         match &self.fencing {
             None => Vec::new(),
-            Some(Err(why)) => {
-                let text = format!("Failed to get fencing history: {}", why.text());
+            Some(Err(code)) => {
+                let text = format!("Failed to get fencing history: {}", code.text());
                 vec![Entry::list(TITLE, vec![Entry::item(text)])]
             }
             Some(Ok(_)) => self.fencing_list(TITLE, |event| event.state == FenceState::Failed),
         }
     }
 
-    /// Fencing that succeeded or is under way, as far as it is asked for.
+    /// The successful and pending fencing actions, as far as those sections are selected.
     pub(crate) fn other_fencing(&self) -> Vec<Entry> {
-        if self.sections.any(Sections::FENCING_SUCCEEDED) {
+        if self.sections.intersects(Sections::FENCING_SUCCEEDED) {
             self.fencing_list("Fencing History", |event| event.state != FenceState::Failed)
-        } else if self.sections.any(Sections::FENCING_PENDING) {
+        } else if self.sections.intersects(Sections::FENCING_PENDING) {
             self.fencing_list("Pending Fencing Actions", FenceEvent::is_pending)
         } else {
             Vec::new()
@@ -193,16 +191,16 @@ impl Report<'_> {
     pub(crate) fn fencing_xml(&self) -> Option<Element> {
         let history = match self.fencing.as_ref()? {
             Ok(history) => history,
-            Err(why) => {
-                return Some(Element::new("fence_history").with("status", why.0.to_string()));
+            Err(code) => {
+                return Some(Element::new("fence_history").with("status", code.0.to_string()));
             }
         };
-        let shown = history.iter().filter(|event| self.only.has_node(&event.target));
-        let elements: Vec<Element> = shown.map(|event| self.fenced_xml(event)).collect();
+        let shown = history.iter().filter(|event| self.filter.includes_node(&event.target));
+        let elements: Vec<Element> = shown.map(|event| self.event_xml(event)).collect();
         (!elements.is_empty()).then(|| Element::new("fence_history").with_children(elements))
     }
 
-    fn fenced_xml(&self, event: &FenceEvent) -> Element {
+    fn event_xml(&self, event: &FenceEvent) -> Element {
         let element = Element::new("fence_event")
             .with("action", &*event.action)
             .with("target", &*event.target)
@@ -223,7 +221,7 @@ impl Report<'_> {
     }
 }
 
-/// A moment with the part of its second, which stands before the time zone.
+/// Inserts microseconds into a formatted time, between the seconds and the time zone.
 fn with_micros(dated: &str, nanos: u32) -> String {
     let minute = dated.match_indices(':').nth(1);
     let (time, zone) = dated.split_at(minute.map_or(dated.len(), |(at, _)| at + ":00".len()));

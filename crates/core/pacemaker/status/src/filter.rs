@@ -1,120 +1,128 @@
-//! Which nodes and resources are shown.
+//! [STATUS-5] Filters the output by node and resource names.
 
 use sched_model::definition::Kind;
 use sched_model::{Cluster, Resource, RscIdx};
 
-/// Some names, or all.
+/// The names that a filter accepts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Names=NameFilter"]
 pub enum Names {
-    /// All.
     #[default]
     All,
-    /// These.
     Only(Vec<String>),
 }
 
-/// What is shown.
+/// The nodes and resources to show, as `--node` and `--resource` select them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Only=StatusFilter"]
 pub struct Only {
-    /// Of nodes.
     pub nodes: Names,
-    /// Of resources.
     pub resources: Names,
 }
 
 impl Names {
-    fn node(&self, name: &str) -> bool {
+    fn accepts_node(&self, name: &str) -> bool {
         match self {
             Self::All => true,
-            Self::Only(names) => names.iter().any(|known| known.eq_ignore_ascii_case(name)),
+            Self::Only(names) => names.iter().any(|accepted| accepted.eq_ignore_ascii_case(name)),
         }
     }
 
-    /// Whether a resource is meant, by exactly this name.
-    pub(crate) fn resource(&self, name: &str) -> bool {
+    /// Whether a resource name is accepted. Unlike node names, it is compared with case.
+    pub(crate) fn accepts_resource(&self, name: &str) -> bool {
         match self {
             Self::All => true,
-            Self::Only(names) => names.iter().any(|known| known == name),
+            Self::Only(names) => names.iter().any(|accepted| accepted == name),
         }
     }
 }
 
 impl Only {
-    /// The same nodes, and all resources: what is inside of something shown.
+    /// The same filter without the restriction on resources, for the members of a resource that is
+    /// shown.
     pub(crate) fn all_resources(&self) -> Self {
         Self { nodes: self.nodes.clone(), resources: Names::All }
     }
 
-    /// Whether a node is shown.
-    pub(crate) fn has_node(&self, name: &str) -> bool {
-        self.nodes.node(name)
+    pub(crate) fn includes_node(&self, name: &str) -> bool {
+        self.nodes.accepts_node(name)
     }
 
-    /// Whether every resource is.
-    pub(crate) fn is_every_resource(&self) -> bool {
+    /// Whether the filter accepts all resources.
+    pub(crate) fn includes_all_resources(&self) -> bool {
         self.resources == Names::All
     }
 
-    /// Whether a resource itself was asked for, by the name that it is shown with
-    /// or by that of the instance.
-    pub(crate) fn names(&self, resource: &Resource) -> bool {
-        self.resources.resource(resource.shown_id())
-            || (resource.id.contains(':') && self.resources.resource(&resource.id))
+    /// Whether the filter names this resource itself, by its display ID or its instance ID.
+    pub(crate) fn names_directly(&self, resource: &Resource) -> bool {
+        self.resources.accepts_resource(resource.shown_id())
+            || (resource.id.contains(':') && self.resources.accepts_resource(&resource.id))
     }
 
-    /// Whether a resource is shown: it, something in it, or (where asked) what it
-    /// is in was asked for.
-    pub(crate) fn has(&self, cluster: &Cluster, rsc: RscIdx, with_parents: bool) -> bool {
-        if self.is_every_resource() {
+    /// Whether the filter names a resource, one of its descendants, or, if `with_parents` is true,
+    /// its topmost ancestor.
+    pub(crate) fn includes(&self, cluster: &Cluster, rsc: RscIdx, with_parents: bool) -> bool {
+        if self.includes_all_resources() {
             return true;
         }
         let resource = &cluster[rsc];
         let outermost = || &cluster[cluster.outermost(rsc)];
         match resource.kind() {
             Kind::Primitive => {
-                self.names(resource)
-                    || self.resources.resource(&resource.id)
+                self.names_directly(resource)
+                    || self.resources.accepts_resource(&resource.id)
                     || (with_parents && resource.parent.is_some() && {
                         let top = cluster.outermost(rsc);
-                        top != rsc && self.has(cluster, top, false)
+                        top != rsc && self.includes(cluster, top, false)
                     })
             }
             Kind::Group => {
-                (with_parents && self.resources.resource(outermost().shown_id()))
-                    || self.names(resource)
-                    || self.has_any(cluster, &resource.children)
+                (with_parents && self.resources.accepts_resource(outermost().shown_id()))
+                    || self.names_directly(resource)
+                    || self.includes_any(cluster, &resource.children)
             }
             Kind::Clone => {
-                let of = resource.def.children.first();
-                self.resources.resource(resource.shown_id())
-                    || of.is_some_and(|of| self.resources.resource(&of.id))
-                    || self.has_any(cluster, &resource.children)
+                let child = resource.def.children.first();
+                self.resources.accepts_resource(resource.shown_id())
+                    || child.is_some_and(|child| self.resources.accepts_resource(&child.id))
+                    || self.includes_any(cluster, &resource.children)
             }
             Kind::Bundle => {
-                self.resources.resource(resource.shown_id()) || {
+                self.resources.accepts_resource(resource.shown_id()) || {
                     let replicas = resource.as_bundle().map(|bundle| &bundle.replicas);
                     replicas.into_iter().flatten().any(|replica| {
                         let parts =
                             [replica.ip, replica.child, Some(replica.container), replica.remote];
                         let parts: Vec<RscIdx> = parts.into_iter().flatten().collect();
-                        self.has_any(cluster, &parts)
+                        self.includes_any(cluster, &parts)
                     })
                 }
             }
         }
     }
 
-    fn has_any(&self, cluster: &Cluster, all: &[RscIdx]) -> bool {
-        all.iter().any(|rsc| self.has(cluster, *rsc, false))
+    fn includes_any(&self, cluster: &Cluster, all: &[RscIdx]) -> bool {
+        all.iter().any(|rsc| self.includes(cluster, *rsc, false))
     }
 
-    /// Whether a resource is active, and on no node that is shown.
-    pub(crate) fn is_elsewhere(&self, cluster: &Cluster, rsc: RscIdx) -> bool {
-        cluster.is_active(rsc, false) && !self.runs_here(cluster, rsc)
+    /// Whether a resource is active, but only on nodes that are filtered out.
+    pub(crate) fn runs_only_on_hidden_nodes(&self, cluster: &Cluster, rsc: RscIdx) -> bool {
+        cluster.is_active(rsc, false) && !self.runs_on_shown_node(cluster, rsc)
     }
 
-    /// Whether a resource is active on a node that is shown.
-    pub(crate) fn runs_here(&self, cluster: &Cluster, rsc: RscIdx) -> bool {
-        cluster[rsc].running_on.iter().any(|node| self.has_node(&cluster[*node].name))
+    /// Whether a resource is active on a node that passes the filter.
+    pub(crate) fn runs_on_shown_node(&self, cluster: &Cluster, rsc: RscIdx) -> bool {
+        cluster[rsc].running_on.iter().any(|node| self.includes_node(&cluster[*node].name))
+    }
+}
+
+/// Whether a resource's history is shown. A group member's is shown only if the filter names it or
+/// its group.
+pub(crate) fn shows_history(cluster: &Cluster, rsc: RscIdx, filter: &Only) -> bool {
+    let outermost = cluster.outermost(rsc);
+    if cluster[outermost].kind() == Kind::Group {
+        filter.names_directly(&cluster[rsc]) || filter.names_directly(&cluster[outermost])
+    } else {
+        filter.includes(cluster, rsc, true)
     }
 }

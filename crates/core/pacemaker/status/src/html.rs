@@ -1,11 +1,10 @@
-//! Lists as HTML, laid out as libxml2 lays it out.
+//! Renders output items as HTML, with the line breaks of libxml2's serializer.
 
 use crate::Entry;
 
-/// The content of a page's body: the outermost lists with `h2`, those in them
-/// with `h3`. Blank lines are for text alone.
+/// The content of a page's `body`. Top-level lists get an `h2` heading, and nested ones `h3`.
 pub fn html(entries: &[Entry]) -> String {
-    let body: Vec<Node> = entries.iter().flat_map(|entry| nodes(entry, 0)).collect();
+    let body: Vec<HtmlNode> = entries.iter().flat_map(|entry| nodes(entry, 0)).collect();
     let mut text = String::new();
     for node in &body {
         node.write(&mut text);
@@ -14,31 +13,31 @@ pub fn html(entries: &[Entry]) -> String {
     text
 }
 
-enum Node {
-    Element { name: &'static str, class: Option<&'static str>, children: Vec<Node> },
+enum HtmlNode {
+    Element { name: &'static str, class: Option<&'static str>, children: Vec<HtmlNode> },
     Text(String),
 }
 
-fn element(name: &'static str, children: Vec<Node>) -> Node {
-    Node::Element { name, class: None, children }
+fn element(name: &'static str, children: Vec<HtmlNode>) -> HtmlNode {
+    HtmlNode::Element { name, class: None, children }
 }
 
-fn span(class: Option<&'static str>, text: &str) -> Node {
-    Node::Element { name: "span", class, children: vec![Node::Text(text.to_string())] }
+fn span(class: Option<&'static str>, text: &str) -> HtmlNode {
+    HtmlNode::Element { name: "span", class, children: vec![HtmlNode::Text(text.to_string())] }
 }
 
-fn nodes(entry: &Entry, depth: usize) -> Vec<Node> {
+fn nodes(entry: &Entry, depth: usize) -> Vec<HtmlNode> {
     match entry {
         Entry::Blank | Entry::Aside(_) => Vec::new(),
         Entry::Item { text, class: None } => {
-            vec![element("li", vec![Node::Text(text.clone())])]
+            vec![element("li", vec![HtmlNode::Text(text.clone())])]
         }
-        // What is told of fencing has its class for the whole line.
+        // A fencing event has its class on the list item instead of a span.
         Entry::Item { text, class: Some(class) } if class.ends_with("-stonith-event") => {
-            vec![Node::Element {
+            vec![HtmlNode::Element {
                 name: "li",
                 class: Some(class),
-                children: vec![Node::Text(text.clone())],
+                children: vec![HtmlNode::Text(text.clone())],
             }]
         }
         Entry::Item { text, class } => vec![element("li", vec![span(*class, text)])],
@@ -52,7 +51,7 @@ fn nodes(entry: &Entry, depth: usize) -> Vec<Node> {
         }
         Entry::Part { title: Some(title), entries } | Entry::List { title, entries } => {
             let heading = if depth > 0 { "h3" } else { "h2" };
-            let title = element(heading, vec![Node::Text(title.clone())]);
+            let title = element(heading, vec![HtmlNode::Text(title.clone())]);
             let inside = entries.iter().flat_map(|entry| nodes(entry, depth + 1)).collect();
             let list = vec![title, element("ul", inside)];
             if depth > 0 { vec![element("li", list)] } else { list }
@@ -60,13 +59,13 @@ fn nodes(entry: &Entry, depth: usize) -> Vec<Node> {
     }
 }
 
-impl Node {
+impl HtmlNode {
     fn is_text(&self) -> bool {
         matches!(self, Self::Text(_))
     }
 
-    /// Elements that are no part of a line stand on lines of their own; what is
-    /// the only child stays with its parent.
+    /// Writes the node. Block elements go on their own lines, except that an only child stays on
+    /// its parent's line.
     fn write(&self, into: &mut String) {
         let (name, class, children) = match self {
             Self::Text(text) => return ha_xml::Escape::Text.push(text, into),
@@ -78,19 +77,19 @@ impl Node {
             into.push_str(&format!(" class=\"{class}\""));
         }
         into.push('>');
-        let spread = name != "span" && children.len() > 1;
-        if spread && children.first().is_some_and(|child| !child.is_text()) {
+        let is_multiline = name != "span" && children.len() > 1;
+        if is_multiline && children.first().is_some_and(|child| !child.is_text()) {
             into.push('\n');
         }
         for (index, child) in children.iter().enumerate() {
             child.write(into);
-            let in_line = child.is_text() || matches!(child, Self::Element { name: "span", .. });
+            let is_inline = child.is_text() || matches!(child, Self::Element { name: "span", .. });
             let next = children.get(index + 1);
-            if !in_line && next.is_some_and(|next| !next.is_text()) {
+            if !is_inline && next.is_some_and(|next| !next.is_text()) {
                 into.push('\n');
             }
         }
-        if spread && children.last().is_some_and(|child| !child.is_text()) {
+        if is_multiline && children.last().is_some_and(|child| !child.is_text()) {
             into.push('\n');
         }
         into.push_str(&format!("</{name}>"));

@@ -1,4 +1,4 @@
-//! The list of nodes.
+//! [STATUS-1] The "Node List" section.
 
 use sched_model::node::{Node, NodeKind};
 use sched_model::{Cluster, NodeIdx};
@@ -7,11 +7,10 @@ use crate::entry::Entry;
 use crate::xml::resource_xml;
 use crate::{Element, Only, Show, resources};
 
-/// A node's name; with its host, where it is a guest, and its id, where that is
-/// another, if both are wanted.
+/// A node's name. With `detail`, a guest's host is added, and the ID if it differs from the name.
 pub fn node_name(cluster: &Cluster, node: NodeIdx, detail: bool) -> String {
-    let of = &cluster[node];
-    let mut name = of.name.to_string();
+    let details = &cluster[node];
+    let mut name = details.name.to_string();
     if !detail {
         return name;
     }
@@ -20,16 +19,16 @@ pub fn node_name(cluster: &Cluster, node: NodeIdx, detail: bool) -> String {
         name.push('@');
         name.push_str(host.map_or("", |host| &cluster[host].name));
     }
-    if !of.name.eq_ignore_ascii_case(&of.id) {
-        name.push_str(&format!(" ({})", of.id));
+    if !details.name.eq_ignore_ascii_case(&details.id) {
+        name.push_str(&format!(" ({})", details.id));
     }
     name
 }
 
-/// The nodes: each whose state is worth a line, then the others by state. Nothing
-/// where none is shown.
-pub fn node_list(cluster: &Cluster, only: &Only, show: Show) -> Vec<Entry> {
-    let shown = |node: &&NodeIdx| only.has_node(&cluster[**node].name);
+/// The node list: a line for each node in a notable state, and then the other nodes grouped by
+/// state. It is empty if no node passes the filter.
+pub fn node_list(cluster: &Cluster, filter: &Only, show: Show) -> Vec<Entry> {
+    let shown = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
     let nodes: Vec<NodeIdx> = cluster.node_order.iter().filter(shown).copied().collect();
     if nodes.is_empty() {
         return Vec::new();
@@ -43,8 +42,8 @@ pub fn node_list(cluster: &Cluster, only: &Only, show: Show) -> Vec<Entry> {
         ("GuestOnline", Vec::new()),
     ];
     for node in nodes {
-        if is_shown_alone(cluster, node, show) {
-            entries.extend(alone(cluster, node, only, show));
+        if needs_own_line(cluster, node, show) {
+            entries.extend(node_entry(cluster, node, filter, show));
             continue;
         }
         let online = cluster[node].online;
@@ -62,19 +61,19 @@ pub fn node_list(cluster: &Cluster, only: &Only, show: Show) -> Vec<Entry> {
     vec![Entry::list("Node List", entries)]
 }
 
-fn is_shown_alone(cluster: &Cluster, node: NodeIdx, show: Show) -> bool {
-    let of = &cluster[node];
-    of.unclean
-        || of.pending
-        || (of.standby_onfail && of.online)
-        || of.standby
-        || of.maintenance
+fn needs_own_line(cluster: &Cluster, node: NodeIdx, show: Show) -> bool {
+    let details = &cluster[node];
+    details.unclean
+        || details.pending
+        || (details.standby_onfail && details.online)
+        || details.standby
+        || details.maintenance
         || show.by_node
         || show.feature_sets
         || cluster.health(node) <= 0
 }
 
-fn alone(cluster: &Cluster, node: NodeIdx, only: &Only, show: Show) -> Option<Entry> {
+fn node_entry(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Option<Entry> {
     let kind = if cluster.is_guest(node) {
         "GuestNode"
     } else if cluster.is_remote_node(node) {
@@ -95,9 +94,11 @@ fn alone(cluster: &Cluster, node: NodeIdx, only: &Only, show: Show) -> Option<En
     if !show.by_node {
         return Some(Entry::item(text));
     }
-    let inside = resources::on_node(cluster, node, only, show);
-    if show.brief && resources::named_in(cluster, &cluster[node].running, only).is_empty() {
-        // The reference says nothing of such a node.
+    let inside = resources::on_node(cluster, node, filter, show);
+    if show.brief
+        && resources::selected_resources(cluster, &cluster[node].running, filter).is_empty()
+    {
+        // Upstream omits such a node.
         return None;
     }
     Some(Entry::list(text, vec![Entry::list("Resources", inside)]))
@@ -120,22 +121,22 @@ fn state_text(node: &Node) -> &'static str {
     }
 }
 
-/// The version of a node that is up; nodes before 3.15.1 do not say theirs.
+/// The feature set of an online cluster node. Nodes before 3.15.1 do not publish it.
 pub(crate) fn feature_set(node: &Node) -> Option<&str> {
     let member = node.online && node.expected_up && !node.is_remote();
     let known = sched_model::attributes::value(&node.attrs, "#feature-set");
     member.then(|| known.unwrap_or("<3.15.1"))
 }
 
-/// The nodes for HTML: a line each, in parts with classes.
-pub fn node_list_for_html(cluster: &Cluster, only: &Only, show: Show) -> Vec<Entry> {
-    let shown = |node: &&NodeIdx| only.has_node(&cluster[**node].name);
+/// The node list for HTML, in which every node has its own line.
+pub fn node_list_for_html(cluster: &Cluster, filter: &Only, show: Show) -> Vec<Entry> {
+    let shown = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
     let nodes = cluster.node_order.iter().filter(shown);
-    let nodes: Vec<Entry> = nodes.map(|node| node_for_html(cluster, *node, only, show)).collect();
+    let nodes: Vec<Entry> = nodes.map(|node| node_for_html(cluster, *node, filter, show)).collect();
     if nodes.is_empty() { Vec::new() } else { vec![Entry::list("Node List", nodes)] }
 }
 
-fn node_for_html(cluster: &Cluster, node: NodeIdx, only: &Only, show: Show) -> Entry {
+fn node_for_html(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Entry {
     let name = format!("{}:", node_name(cluster, node, show.node_ids));
     let mut spans = state_spans(cluster, node, show);
     if !show.by_node {
@@ -145,11 +146,11 @@ fn node_for_html(cluster: &Cluster, node: NodeIdx, only: &Only, show: Show) -> E
     spans.insert(0, (None, "Status:".to_string()));
     let running = &cluster[node].running;
     let any = if show.brief {
-        !resources::named_in(cluster, running, only).is_empty()
+        !resources::selected_resources(cluster, running, filter).is_empty()
     } else {
         !running.is_empty()
     };
-    let inside = resources::on_node(cluster, node, only, show);
+    let inside = resources::on_node(cluster, node, filter, show);
     let entries = if any { vec![Entry::list("Resources", inside)] } else { Vec::new() };
     Entry::list(name, vec![Entry::Spans { spans, entries }])
 }
@@ -159,14 +160,14 @@ fn state_spans(
     node: NodeIdx,
     show: Show,
 ) -> Vec<(Option<&'static str>, String)> {
-    let of = &cluster[node];
+    let details = &cluster[node];
     let mut spans = Vec::new();
     let mut add = |class, text: &str| spans.push((class, text.to_string()));
-    match of.online {
+    match details.online {
         true => add(Some("online"), " online"),
         false => add(Some("offline"), " OFFLINE"),
     }
-    let standby = match (of.standby_onfail, of.standby, of.running.is_empty()) {
+    let standby = match (details.standby_onfail, details.standby, details.running.is_empty()) {
         (true, _, false) => Some(" (in standby due to on-fail, with active resources)"),
         (true, _, true) => Some(" (in standby due to on-fail)"),
         (false, true, false) => Some(" (in standby, with active resources)"),
@@ -176,7 +177,7 @@ fn state_spans(
     if let Some(text) = standby {
         add(Some("standby"), text);
     }
-    if of.maintenance {
+    if details.maintenance {
         add(Some("maint"), " (in maintenance mode)");
     }
     match cluster.health(node) {
@@ -184,27 +185,27 @@ fn state_spans(
         0 => add(Some("health_yellow"), " (health is YELLOW)"),
         1.. => {}
     }
-    if let Some(set) = feature_set(of).filter(|_| show.feature_sets) {
+    if let Some(set) = feature_set(details).filter(|_| show.feature_sets) {
         add(None, &format!(", feature set {set}"));
     }
     spans
 }
 
 /// The nodes as XML.
-pub fn node_list_xml(cluster: &Cluster, only: &Only, show: Show) -> Element {
-    let shown = |node: &&NodeIdx| only.has_node(&cluster[**node].name);
+pub fn node_list_xml(cluster: &Cluster, filter: &Only, show: Show) -> Element {
+    let shown = |node: &&NodeIdx| filter.includes_node(&cluster[**node].name);
     let nodes = cluster.node_order.iter().filter(shown);
-    Element::new("nodes").with_children(nodes.map(|node| node_xml(cluster, *node, only, show)))
+    Element::new("nodes").with_children(nodes.map(|node| node_xml(cluster, *node, filter, show)))
 }
 
-fn node_xml(cluster: &Cluster, node: NodeIdx, only: &Only, show: Show) -> Element {
-    let of = &cluster[node];
+fn node_xml(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Element {
+    let details = &cluster[node];
     let health = match cluster.health(node) {
         ..0 => "red",
         0 => "yellow",
         1.. => "green",
     };
-    let kind = match of.kind {
+    let kind = match details.kind {
         NodeKind::Cluster => "member",
         NodeKind::Remote => "remote",
         NodeKind::Ping => "ping",
@@ -212,25 +213,27 @@ fn node_xml(cluster: &Cluster, node: NodeIdx, only: &Only, show: Show) -> Elemen
     let container =
         cluster.guest_container(node).map(|container| cluster[container].id.to_string());
     let element = Element::new("node")
-        .with("name", &*of.name)
-        .with("id", &*of.id)
-        .flag("online", of.online)
-        .flag("standby", of.standby)
-        .flag("standby_onfail", of.standby_onfail)
-        .flag("maintenance", of.maintenance)
-        .flag("pending", of.pending)
-        .flag("unclean", of.unclean)
+        .with("name", &*details.name)
+        .with("id", &*details.id)
+        .flag("online", details.online)
+        .flag("standby", details.standby)
+        .flag("standby_onfail", details.standby_onfail)
+        .flag("maintenance", details.maintenance)
+        .flag("pending", details.pending)
+        .flag("unclean", details.unclean)
         .with("health", health)
-        .with_opt("feature_set", feature_set(of))
-        .flag("shutdown", of.shutdown)
-        .flag("expected_up", of.expected_up)
-        .flag("is_dc", of.is_dc)
-        .with("resources_running", of.running.len().to_string())
+        .with_opt("feature_set", feature_set(details))
+        .flag("shutdown", details.shutdown)
+        .flag("expected_up", details.expected_up)
+        .flag("is_dc", details.is_dc)
+        .with("resources_running", details.running.len().to_string())
         .with("type", kind)
         .with_opt("id_as_resource", container);
     if !show.by_node {
         return element;
     }
     let show = Show { resource_only: true, ..show };
-    element.with_children(of.running.iter().flat_map(|rsc| resource_xml(cluster, *rsc, only, show)))
+    element.with_children(
+        details.running.iter().flat_map(|rsc| resource_xml(cluster, *rsc, filter, show)),
+    )
 }

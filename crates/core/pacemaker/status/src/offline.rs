@@ -1,4 +1,5 @@
-//! Unmanaged members of groups, clones and bundles that were last seen on an offline node.
+//! [STATUS-14] Unmanaged members of groups, clones and bundles that were last seen on an offline
+//! node.
 
 use pcmk_types::key::clone_strip;
 use pcmk_types::{Task, ocf};

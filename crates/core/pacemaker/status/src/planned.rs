@@ -1,35 +1,36 @@
-//! The summary of a transition: what happens to each resource.
+//! [STATUS-7] The "Transition Summary" section: the planned change of each resource.
 
 use sched_model::Role;
 
 use crate::Element;
 use crate::entry::Entry;
 
-/// What happens to a resource, in one line. One of `from` and `to` is there.
+/// The planned change of one resource. At least one of `from` and `to` is set.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Planned=PlannedChange"]
 pub struct Planned<'a> {
     /// `Start`, `Stop`, `Move`, `Restart`, `Recover`, `Migrate`, `Reload`,
     /// `Promote`, `Demote`, `Re-promote`.
     pub change: &'static str,
-    /// The resource.
     pub resource: &'a str,
-    /// Its role.
+    /// The current role.
     pub role: Role,
-    /// The role that it gets.
+    /// The role after the transition.
     pub next_role: Role,
-    /// The node that it is on.
+    /// The current node.
     pub from: Option<&'a str>,
-    /// The node that it will be on.
+    /// The node after the transition.
     pub to: Option<&'a str>,
-    /// Why.
+    /// The text after "due to".
     pub reason: Option<&'a str>,
-    /// The action cannot be carried out.
+    /// Whether the action is unrunnable.
     pub blocked: bool,
 }
 
-/// The lines, in the order in which they are given. Columns grow with what is longer
-/// than they are, by two more for a name, as in the reference, which logs all lines before
-/// it prints them.
+/// One line for each change, in the given order. A column widens for a value that does not fit, and
+/// the name column by two more. All lines use the final widths, because upstream logs them all
+/// before it prints them.
+#[deprecated = "later:planned=planned_change_list"]
 pub fn planned(plan: &[Planned<'_>]) -> Vec<Entry> {
     let (mut name_width, mut detail_width) = (5, 5);
     for planned in plan {
@@ -54,7 +55,8 @@ pub fn planned(plan: &[Planned<'_>]) -> Vec<Entry> {
     plan.iter().map(line).collect()
 }
 
-/// The same as XML.
+/// One change as XML.
+#[deprecated = "later:planned_xml=planned_change_xml"]
 pub fn planned_xml(planned: &Planned<'_>) -> Element {
     let element = Element::new("rsc_action")
         .with("action", planned.change.to_ascii_lowercase())
@@ -91,7 +93,7 @@ pub fn planned_xml(planned: &Planned<'_>) -> Element {
 }
 
 impl Planned<'_> {
-    /// Roles are told where a promotable instance is concerned.
+    /// Roles are shown only for promotable instances.
     fn shows_roles(&self) -> bool {
         self.role > Role::Started || self.next_role > Role::Unpromoted
     }

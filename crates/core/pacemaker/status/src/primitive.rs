@@ -1,4 +1,4 @@
-//! What is said of one primitive.
+//! [STATUS-2] Formats a primitive.
 
 use pcmk_types::Task;
 use pcmk_types::ocf::agent_status_text_at;
@@ -8,9 +8,9 @@ use sched_model::{Cluster, NodeIdx, Resource, Role, RscFlags, RscIdx};
 use crate::entry::Entry;
 use crate::{Only, Show};
 
-/// A primitive, where it is shown.
-pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Entry> {
-    if !only.has(cluster, rsc, true) {
+/// A primitive's line, if it passes the filter.
+pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
+    if !filter.includes(cluster, rsc, true) {
         return None;
     }
     let resource = &cluster[rsc];
@@ -18,8 +18,8 @@ pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> 
     named_entry(cluster, rsc, resource.shown_id(), node, show)
 }
 
-/// A primitive under another name and on another node. Connections that the
-/// cluster made for itself are shown when they are asked for.
+/// A primitive's line with the given name and node. An implicit connection is omitted unless
+/// `show.implicit` is set.
 pub(crate) fn named_entry(
     cluster: &Cluster,
     rsc: RscIdx,
@@ -36,6 +36,7 @@ pub(crate) fn named_entry(
     Some(Entry::Item { text, class: Some(class(&cluster[rsc])) })
 }
 
+/// The CSS class of a primitive's line. Upstream uses `rsc-managed` for unmanaged resources.
 fn class(resource: &Resource) -> &'static str {
     if !resource.is(RscFlags::MANAGED) {
         "rsc-managed"
@@ -50,7 +51,7 @@ fn class(resource: &Resource) -> &'static str {
     }
 }
 
-/// Name and agent, state and place, and in parentheses what else is worth saying.
+/// The text of a primitive's line: its name, agent, state and node, and notes in parentheses.
 pub(crate) fn describe(
     cluster: &Cluster,
     rsc: RscIdx,
@@ -91,7 +92,7 @@ pub(crate) fn describe(
     text
 }
 
-/// Standard, provider and type, with colons.
+/// The agent as `class:provider:type` or `class:type`.
 fn agent_of(resource: &Resource) -> String {
     let (class, provider, kind) = resource.def.agent().unwrap_or(("unknown", None, "unknown"));
     match provider.filter(|_| has_provider(class)) {
@@ -118,10 +119,10 @@ fn state_words(cluster: &Cluster, rsc: RscIdx, show: Show) -> Vec<&'static str> 
     words
 }
 
-/// The role, or what is being done where that is shown.
+/// The role, or the pending operation (such as `Starting`) if those are shown.
 pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIdx, show: Show) -> &'static str {
     let task = cluster[rsc].pending_task.as_ref().map(Task::to_lowercase).unwrap_or_default();
-    let doing = match task {
+    let pending_state = match task {
         Task::Start => Some("Starting"),
         Task::Stop => Some("Stopping"),
         Task::MigrateTo | Task::MigrateFrom => Some("Migrating"),
@@ -129,10 +130,10 @@ pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIdx, show: Show) -> &'stati
         Task::Demote => Some("Demoting"),
         _ => None,
     };
-    doing.filter(|_| show.pending).unwrap_or_else(|| shown_role(cluster, rsc).text())
+    pending_state.filter(|_| show.pending).unwrap_or_else(|| shown_role(cluster, rsc).text())
 }
 
-/// `Monitoring`, where that is what is being done and shown.
+/// `Monitoring`, if a monitor is pending and pending operations are shown.
 pub(crate) fn shown_task(resource: &Resource, show: Show) -> Option<&'static str> {
     let task = resource.pending_task.as_ref().filter(|_| show.pending)?;
     task.eq_ignore_case(&Task::Monitor).then_some("Monitoring")
@@ -156,11 +157,11 @@ fn flags(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>, show: Show) -> V
     if let Some(task) = shown_task(resource, show) {
         add(task);
     }
-    if let Some(wanted) = resource.meta("target-role") {
-        match Role::parse(Some(wanted)) {
+    if let Some(target_role) = resource.meta("target-role") {
+        match Role::parse(Some(target_role)) {
             Role::Stopped => add("disabled"),
             Role::Unpromoted if cluster.top_is_promotable(rsc) => {
-                add(&format!("target-role:{wanted}"));
+                add(&format!("target-role:{target_role}"));
             }
             Role::Unpromoted | Role::Unknown | Role::Started | Role::Promoted => {}
         }
@@ -178,18 +179,21 @@ fn flags(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>, show: Show) -> V
     flags
 }
 
-/// The exit status of a probe that failed, on this node or on any.
+/// The exit status of a probe that failed and is treated as "not running", on `node` or on any
+/// node.
 pub(crate) fn failed_probe(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> Option<i32> {
     let outermost = &cluster[cluster.outermost(rsc)];
-    let of_clone = outermost.as_clone().and(outermost.def.children.first());
-    let name = of_clone.map_or(&cluster[rsc].id, |of| &of.id);
+    let cloned = outermost.as_clone().and(outermost.def.children.first());
+    let name = cloned.map_or(&cluster[rsc].id, |named| &named.id);
     let failed = cluster.failed.iter().find(|failed| {
-        // Histories name the node only in newer versions.
+        // Old history entries do not name their node.
         let Some(on_node) = failed.entry.on_node() else { return false };
-        let here = node.is_none_or(|node| on_node.eq_ignore_ascii_case(&cluster[node].name));
+        let is_on_node = node.is_none_or(|node| on_node.eq_ignore_ascii_case(&cluster[node].name));
         let key = failed.entry.history_key();
         let parts = key.and_then(pcmk_types::key::parse_op_key);
-        here && failed.entry.is_masked_probe() && parts.is_some_and(|(of, ..)| of == &**name)
+        is_on_node
+            && failed.entry.is_masked_probe()
+            && parts.is_some_and(|(named, ..)| named == &**name)
     });
     failed.map(|failed| failed.entry.rc.unwrap_or(0))
 }

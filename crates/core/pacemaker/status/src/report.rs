@@ -1,37 +1,39 @@
-//! All that `crm_mon` shows of a cluster, in its order.
+//! [STATUS-9] Assembles the sections of `crm_mon`'s output, in upstream's order.
 
 use pcmk_types::codes::ExitCode;
 use sched_model::Cluster;
 
 use crate::entry::join;
-use crate::summary::unmanaged;
+use crate::summary::unmanaged_banner;
 use crate::{Ban, Element, Entry, FenceEvent, Only, Sections, Show};
 
-/// How moments are shown, given in seconds since 1970.
+/// Functions that format a time, given in seconds since the epoch.
 #[derive(Clone, Copy)]
+#[deprecated = "later:Clock=TimeFormatters"]
 pub struct Clock<'a> {
     /// As C's `ctime` does, in local time.
     pub ctime: &'a dyn Fn(i64) -> String,
-    /// Date, time and offset of the time zone.
+    /// As date, time and UTC offset.
+    #[deprecated = "later:dated=with_offset"]
     pub dated: &'a dyn Fn(i64) -> String,
 }
 
 /// The state of `pacemakerd`, which starts the cluster's daemons.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Launcher=PacemakerdState"]
 pub enum Launcher {
-    /// It begins.
     Init,
-    /// It starts the daemons.
+    /// It is starting the subdaemons.
     Starting,
-    /// It waits for sbd.
+    /// It is waiting for the startup trigger from SBD.
     WaitingForPing,
-    /// All daemons run.
+    /// All subdaemons are running.
     Running,
-    /// It stops the daemons.
+    /// It is stopping the subdaemons.
     ShuttingDown,
-    /// All daemons have ended.
+    /// All subdaemons have exited.
     ShutDown,
-    /// This is a remote node.
+    /// The local node is a Pacemaker Remote node, which has no `pacemakerd`.
     Remote,
 }
 
@@ -46,130 +48,133 @@ impl Launcher {
         (Self::Remote, "remote", "pacemaker-remoted is running (on a Pacemaker Remote node)"),
     ];
 
-    /// The state of a name that `pacemakerd` gives.
+    /// Parses a state's name, as `pacemakerd` reports it.
+    #[deprecated = "later:named=from_name"]
     pub fn named(name: &str) -> Option<Self> {
         let known = Self::NAMES.iter().find(|(_, known, _)| *known == name);
         known.map(|(state, ..)| *state)
     }
 
-    fn told(self) -> (&'static str, &'static str) {
-        let told = Self::NAMES.iter().find(|(state, ..)| *state == self);
-        told.map_or(("invalid", "Invalid pacemakerd state"), |(_, name, text)| (name, text))
+    fn labels(self) -> (&'static str, &'static str) {
+        let labels = Self::NAMES.iter().find(|(state, ..)| *state == self);
+        labels.map_or(("invalid", "Invalid pacemakerd state"), |(_, name, text)| (name, text))
     }
 
-    /// Whether the daemons that tell of the cluster may be there.
+    /// Whether the CIB manager and the fencer may be reachable in this state.
+    #[deprecated = "later:serves=may_be_reachable"]
     pub fn serves(self) -> bool {
         matches!(self, Self::Running | Self::ShuttingDown | Self::Remote)
     }
 
-    /// Its name.
     pub fn name(self) -> &'static str {
-        self.told().0
+        self.labels().0
     }
 
-    /// What people are told.
+    /// The description for text output.
+    #[deprecated = "later:sentence=description"]
     pub fn sentence(self) -> &'static str {
-        self.told().1
+        self.labels().1
     }
 }
 
-/// What is shown, and what is known beside the CIB.
+/// The settings of a status report, and the data that does not come from the cluster model.
+#[deprecated = "later:Report=StatusReport"]
 pub struct Report<'a> {
-    /// The sections.
     pub sections: Sections,
-    /// Which nodes and resources.
-    pub only: Only,
-    /// How nodes and resources are shown.
+    pub filter: Only,
     pub show: Show,
-    /// Of operations also how long they took.
+    /// Whether operations are shown with their times and durations.
     pub timing: bool,
-    /// What failed is told with all that its entry has, not in a sentence.
+    /// Whether failed actions and fencing events are shown with all fields instead of as a
+    /// sentence.
     pub details: bool,
-    /// How many instances of resources are disabled, blocked, and there are at all, before
-    /// constraints were looked at.
+    /// The numbers of resource instances (disabled, blocked, total) before constraints were
+    /// applied.
     pub instances: (usize, usize, usize),
-    /// Where resources must not run.
     pub bans: Vec<Ban>,
-    /// Bans are shown whose constraints begin so.
+    /// Only bans whose constraint ID has this prefix are shown.
     pub ban_prefix: &'a str,
-    /// The history of fencing, sorted, or why there is none; nothing where nobody asked.
+    /// The sorted fencing history, or the error from retrieving it. `None` if it was not requested.
     pub fencing: Option<Result<Vec<FenceEvent>, ExitCode>>,
     /// The state of `pacemakerd`.
+    #[deprecated = "later:launcher=pacemakerd_state"]
     pub launcher: Option<Launcher>,
-    /// This node's name.
+    /// The local node's name.
+    #[deprecated = "later:here=local_node"]
     pub here: Option<&'a str>,
-    /// The time, in seconds since 1970.
+    /// The current time, in seconds since the epoch.
     pub now: i64,
-    /// How moments are shown.
+    #[deprecated = "later:clock=formatters"]
     pub clock: Clock<'a>,
 }
 
 impl Report<'_> {
-    /// As text: lists with blank lines between them.
+    /// The report for text output, with blank lines between the sections.
     pub fn text(&self, cluster: &mut Cluster) -> Vec<Entry> {
         let mut all = self.summary(cluster, false);
-        let unmanaged = unmanaged(cluster);
-        if self.sections.any(Sections::MAINTENANCE) && !unmanaged.is_empty() {
+        let unmanaged_banner = unmanaged_banner(cluster);
+        if self.sections.intersects(Sections::MAINTENANCE) && !unmanaged_banner.is_empty() {
             all.push(Entry::Blank);
-            all.extend(unmanaged.into_iter().map(Entry::item));
+            all.extend(unmanaged_banner.into_iter().map(Entry::item));
         }
-        if self.sections.any(Sections::NODES) {
-            join(&mut all, crate::node_list(cluster, &self.only, self.show));
+        if self.sections.intersects(Sections::NODES) {
+            join(&mut all, crate::node_list(cluster, &self.filter, self.show));
         }
         self.resources(cluster, &mut all, false);
         self.tickets_and_bans(cluster, &mut all);
-        if self.sections.any(Sections::FENCING) {
+        if self.sections.intersects(Sections::FENCING) {
             join(&mut all, self.other_fencing());
         }
         all
     }
 
-    /// As lists for [`crate::html()`].
+    /// The report for [`crate::html()`].
     pub fn html(&self, cluster: &mut Cluster) -> Vec<Entry> {
         let mut all = self.summary(cluster, true);
-        if self.sections.any(Sections::NODES) {
-            all.extend(crate::node_list_for_html(cluster, &self.only, self.show));
+        if self.sections.intersects(Sections::NODES) {
+            all.extend(crate::node_list_for_html(cluster, &self.filter, self.show));
         }
         self.resources(cluster, &mut all, true);
-        if self.sections.any(Sections::FENCING) {
+        if self.sections.intersects(Sections::FENCING) {
             join(&mut all, self.other_fencing());
         }
         self.tickets_and_bans(cluster, &mut all);
         all
     }
 
-    /// Resources, and all that is told of them and of nodes beside their state.
+    /// Appends the sections that text and HTML have in the same order: resources, node attributes,
+    /// history and failures.
     fn resources(&self, cluster: &mut Cluster, all: &mut Vec<Entry>, for_html: bool) {
-        let has = |sections| self.sections.any(sections);
-        let (only, show, ctime) = (&self.only, self.show, self.clock.ctime);
+        let has = |sections| self.sections.intersects(sections);
+        let (filter, show, ctime) = (&self.filter, self.show, self.clock.ctime);
         if has(Sections::RESOURCES) {
-            join(all, crate::resource_list(cluster, only, show, true));
+            join(all, crate::resource_list(cluster, filter, show, true));
         }
         if has(Sections::ATTRIBUTES) {
             join(
                 all,
                 match for_html {
-                    true => crate::attributes::attribute_list_for_html(cluster, only, show),
-                    false => crate::attribute_list(cluster, only, show),
+                    true => crate::attributes::attribute_list_for_html(cluster, filter, show),
+                    false => crate::attribute_list(cluster, filter, show),
                 },
             );
         }
-        let mut done = Vec::new();
+        let mut history = Vec::new();
         if has(Sections::OPERATIONS) {
-            done = self.operations(cluster);
+            history = self.operations(cluster);
         } else if has(Sections::FAIL_COUNTS) {
-            done = crate::failure_list(cluster, only, show, ctime);
+            history = crate::failure_list(cluster, filter, show, ctime);
         }
         if for_html {
-            done.iter_mut().for_each(name_nodes_as_pages_do);
+            history.iter_mut().for_each(use_html_node_titles);
         }
-        join(all, done);
+        join(all, history);
         if has(Sections::FAILURES) {
             join(
                 all,
                 match self.details {
-                    true => crate::failed_action_list(cluster, only, ctime),
-                    false => crate::failed_action_sentences(cluster, only, ctime),
+                    true => crate::failed_action_list(cluster, filter, ctime),
+                    false => crate::failed_action_sentences(cluster, filter, ctime),
                 },
             );
         }
@@ -179,37 +184,37 @@ impl Report<'_> {
     }
 
     fn tickets_and_bans(&self, cluster: &Cluster, all: &mut Vec<Entry>) {
-        if self.sections.any(Sections::TICKETS) {
+        if self.sections.intersects(Sections::TICKETS) {
             join(all, self.tickets(cluster));
         }
-        if self.sections.any(Sections::BANS) {
+        if self.sections.intersects(Sections::BANS) {
             join(all, self.ban_list(cluster));
         }
     }
 
-    /// As XML.
+    /// The report as XML.
     pub fn xml(&self, cluster: &mut Cluster) -> Vec<Element> {
-        let has = |sections| self.sections.any(sections);
-        let (only, show, clock) = (&self.only, self.show, self.clock);
+        let has = |sections| self.sections.intersects(sections);
+        let (filter, show, clock) = (&self.filter, self.show, self.clock);
         let mut all: Vec<Element> = self.summary_xml(cluster).into_iter().collect();
         if has(Sections::NODES) {
-            all.push(crate::node_list_xml(cluster, only, show));
+            all.push(crate::node_list_xml(cluster, filter, show));
         }
         if has(Sections::RESOURCES) {
-            all.extend(crate::resource_list_xml(cluster, only, show));
+            all.extend(crate::resource_list_xml(cluster, filter, show));
         }
         if has(Sections::ATTRIBUTES) {
-            all.extend(crate::attribute_list_xml(cluster, only));
+            all.extend(crate::attribute_list_xml(cluster, filter));
         }
         if has(Sections::OPERATIONS) {
             all.extend(self.operations_xml(cluster));
         } else if has(Sections::FAIL_COUNTS) {
-            all.extend(crate::failure_list_xml(cluster, only, clock.ctime));
+            all.extend(crate::failure_list_xml(cluster, filter, clock.ctime));
         }
         if has(Sections::FAILURES) {
-            all.extend(crate::failed_action_list_xml(cluster, only, clock.dated));
+            all.extend(crate::failed_action_list_xml(cluster, filter, clock.dated));
         }
-        if self.sections.all(Sections::FENCING) {
+        if self.sections.contains(Sections::FENCING) {
             all.extend(self.fencing_xml());
         }
         if has(Sections::TICKETS) {
@@ -222,8 +227,8 @@ impl Report<'_> {
     }
 }
 
-/// In a page's lists nodes stand by their names alone.
-fn name_nodes_as_pages_do(list: &mut Entry) {
+/// Changes the titles `Node: NAME` to `NAME:`, as HTML output has them.
+fn use_html_node_titles(list: &mut Entry) {
     let Entry::List { entries, .. } = list else { return };
     for node in entries {
         if let Entry::List { title, .. } = node
@@ -234,8 +239,7 @@ fn name_nodes_as_pages_do(list: &mut Entry) {
     }
 }
 
-/// Whether a cluster is well, in the line and the status that monitoring software
-/// wants.
+/// [STATUS-13] A one-line status for monitoring software, and whether the cluster is healthy.
 pub fn health_line(cluster: &Cluster) -> (String, bool) {
     let nodes = || cluster.node_order.iter().map(|node| &cluster[*node]);
     let has_dc = nodes().any(|node| node.is_dc);
@@ -257,9 +261,9 @@ pub fn health_line(cluster: &Cluster) -> (String, bool) {
     }
     let plural = |count: usize| if count == 1 { "" } else { "s" };
     let mut text = format!("CLUSTER OK: {online} node{} online", plural(online));
-    for (count, what) in [(standby, "standby"), (maintenance, "maintenance")] {
+    for (count, state) in [(standby, "standby"), (maintenance, "maintenance")] {
         if count > 0 {
-            text.push_str(&format!(", {count} {what} node{}", plural(count)));
+            text.push_str(&format!(", {count} {state} node{}", plural(count)));
         }
     }
     let (_, _, resources) = cluster.count_instances();

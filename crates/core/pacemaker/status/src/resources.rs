@@ -1,4 +1,4 @@
-//! The list of resources, and groups in it.
+//! The resource list, and the formatting of groups.
 
 use std::collections::BTreeMap;
 
@@ -8,24 +8,29 @@ use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
 use crate::entry::Entry;
 use crate::{Only, Show, bundles, clones, primitive};
 
-/// The resources. Where there are none, the list says so if that is wanted.
-pub fn resource_list(cluster: &Cluster, only: &Only, show: Show, say_none: bool) -> Vec<Entry> {
+/// The resource list. With `note_if_empty`, an empty list gets a line such as "No resources".
+pub fn resource_list(
+    cluster: &Cluster,
+    filter: &Only,
+    show: Show,
+    note_if_empty: bool,
+) -> Vec<Entry> {
     if show.by_node && !show.inactive {
         return Vec::new();
     }
-    let mut headed = false;
+    let mut has_title = false;
     let mut entries = Vec::new();
     if show.brief && !show.by_node {
-        headed = true;
-        let shown = named_in(cluster, &cluster.top, only);
+        has_title = true;
+        let shown = selected_resources(cluster, &cluster.top, filter);
         entries.extend(brief(cluster, &shown, show));
     }
-    for rsc in listed(cluster, only, show) {
-        headed = true;
-        entries.extend(entry(cluster, rsc, only, show));
+    for rsc in listed(cluster, filter, show) {
+        has_title = true;
+        entries.extend(entry(cluster, rsc, filter, show));
     }
-    if entries.is_empty() && say_none {
-        headed = true;
+    if entries.is_empty() && note_if_empty {
+        has_title = true;
         entries.push(Entry::item(match (show.by_node, show.inactive) {
             (true, _) => "No inactive resources",
             (false, true) => "No resources",
@@ -37,15 +42,15 @@ pub fn resource_list(cluster: &Cluster, only: &Only, show: Show, say_none: bool)
         (false, true) => "Full List of Resources",
         (false, false) => "Active Resources",
     };
-    if headed { vec![Entry::list(title, entries)] } else { Vec::new() }
+    if has_title { vec![Entry::list(title, entries)] } else { Vec::new() }
 }
 
-/// Resources that are in no other and have a place in the list.
-pub(crate) fn listed(cluster: &Cluster, only: &Only, show: Show) -> Vec<RscIdx> {
+/// The top-level resources that appear in the list.
+pub(crate) fn listed(cluster: &Cluster, filter: &Only, show: Show) -> Vec<RscIdx> {
     let listed = |rsc: &RscIdx| {
         let rsc = *rsc;
         let active = cluster.is_active(rsc, true);
-        let partly = cluster.is_active(rsc, false);
+        let is_partly_active = cluster.is_active(rsc, false);
         let left_out = if cluster[rsc].is(RscFlags::REMOVED) && !active {
             true
         } else if show.by_node {
@@ -53,19 +58,20 @@ pub(crate) fn listed(cluster: &Cluster, only: &Only, show: Show) -> Vec<RscIdx> 
         } else if show.brief && cluster[rsc].kind() == Kind::Primitive {
             true
         } else {
-            (!partly && !show.inactive) || (partly && !only.runs_here(cluster, rsc))
+            (!is_partly_active && !show.inactive)
+                || (is_partly_active && !filter.runs_on_shown_node(cluster, rsc))
         };
         !left_out
     };
     cluster.top.iter().copied().filter(listed).collect()
 }
 
-/// A resource alone.
+/// One resource, unfiltered.
 pub fn resource_entry(cluster: &Cluster, rsc: RscIdx, show: Show) -> Vec<Entry> {
     entry(cluster, rsc, &Only::default(), show).into_iter().collect()
 }
 
-/// A primitive in one line, without the node that it is on.
+/// A primitive in one line, without its node.
 pub fn resource_line(cluster: &Cluster, rsc: RscIdx) -> String {
     let resource = &cluster[rsc];
     let node = cluster.current_node(rsc).or(resource.pending_node);
@@ -73,52 +79,53 @@ pub fn resource_line(cluster: &Cluster, rsc: RscIdx) -> String {
     primitive::describe(cluster, rsc, resource.shown_id(), node, show)
 }
 
-/// What is said of a resource of any kind.
-pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Entry> {
+/// Formats a resource of any kind, if it passes the filter.
+pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
     match cluster[rsc].kind() {
-        Kind::Primitive => primitive::entry(cluster, rsc, only, show),
-        Kind::Group => group(cluster, rsc, only, show),
-        Kind::Clone => clones::entry(cluster, rsc, only, show),
-        Kind::Bundle => bundles::entry(cluster, rsc, only, show),
+        Kind::Primitive => primitive::entry(cluster, rsc, filter, show),
+        Kind::Group => group(cluster, rsc, filter, show),
+        Kind::Clone => clones::entry(cluster, rsc, filter, show),
+        Kind::Bundle => bundles::entry(cluster, rsc, filter, show),
     }
 }
 
-/// What runs on a node, below it.
-pub(crate) fn on_node(cluster: &Cluster, node: NodeIdx, only: &Only, show: Show) -> Vec<Entry> {
+/// The resources that are active on a node, for listing under that node.
+pub(crate) fn on_node(cluster: &Cluster, node: NodeIdx, filter: &Only, show: Show) -> Vec<Entry> {
     let running = &cluster[node].running;
     let show = Show { resource_only: true, ..show };
     if show.brief {
-        let shown = named_in(cluster, running, only);
+        let shown = selected_resources(cluster, running, filter);
         return brief(cluster, &shown, Show { inactive: false, ..show });
     }
-    running.iter().filter_map(|rsc| entry(cluster, *rsc, only, show)).collect()
+    running.iter().filter_map(|rsc| entry(cluster, *rsc, filter, show)).collect()
 }
 
-/// Those that were asked for, by themselves or by what they are in.
-pub(crate) fn named_in(cluster: &Cluster, all: &[RscIdx], only: &Only) -> Vec<RscIdx> {
+/// The resources that the filter names, directly or through their parent.
+pub(crate) fn selected_resources(cluster: &Cluster, all: &[RscIdx], filter: &Only) -> Vec<RscIdx> {
     let named = |rsc: &RscIdx| {
         let resource = &cluster[*rsc];
-        only.names(resource) || resource.parent.is_some_and(|parent| only.names(&cluster[parent]))
+        filter.names_directly(resource)
+            || resource.parent.is_some_and(|parent| filter.names_directly(&cluster[parent]))
     };
     all.iter().copied().filter(named).collect()
 }
 
-fn group(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Entry> {
-    if !only.has(cluster, rsc, true) {
+fn group(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {
+    if !filter.includes(cluster, rsc, true) {
         return None;
     }
     let children = &cluster[rsc].children;
     if show.brief {
-        let shown = named_in(cluster, children, only);
+        let shown = selected_resources(cluster, children, filter);
         let lines = brief(cluster, &shown, Show { inactive: true, ..show });
         let title = group_title(cluster, rsc, show);
         return (!shown.is_empty()).then(|| Entry::list(title, lines));
     }
-    let members = shown_members(cluster, rsc, only, show);
+    let members = shown_members(cluster, rsc, filter, show);
     if members.is_empty() {
         return None;
     }
-    let entries = members.iter().filter_map(|child| entry(cluster, *child, only, show)).collect();
+    let entries = members.iter().filter_map(|child| entry(cluster, *child, filter, show)).collect();
     Some(Entry::list(group_title(cluster, rsc, show), entries))
 }
 
@@ -126,23 +133,24 @@ fn group(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Entr
 pub(crate) fn shown_members(
     cluster: &Cluster,
     rsc: RscIdx,
-    only: &Only,
+    filter: &Only,
     show: Show,
 ) -> Vec<RscIdx> {
-    let whole = only.names(&cluster[rsc]);
+    let is_group_selected = filter.names_directly(&cluster[rsc]);
     let shown = |child: &RscIdx| {
-        let asked = only.has(cluster, *child, false);
-        let worth = show.inactive || cluster.is_active(*child, false);
-        (asked && !only.is_every_resource()) || ((asked || whole) && worth)
+        let is_selected = filter.includes(cluster, *child, false);
+        let is_visible = show.inactive || cluster.is_active(*child, false);
+        (is_selected && !filter.includes_all_resources())
+            || ((is_selected || is_group_selected) && is_visible)
     };
     cluster[rsc].children.iter().copied().filter(shown).collect()
 }
 
 fn group_title(cluster: &Cluster, rsc: RscIdx, show: Show) -> String {
     let resource = &cluster[rsc];
-    let partly = !cluster.is_active(rsc, true) && cluster.is_active(rsc, false);
+    let is_partly_active = !cluster.is_active(rsc, true) && cluster.is_active(rsc, false);
     let inactive = resource.children.iter().filter(|child| !cluster.is_active(**child, true));
-    let inactive = if partly { inactive.count() } else { 0 };
+    let inactive = if is_partly_active { inactive.count() } else { 0 };
     let mut notes = Vec::new();
     if inactive > 0 && !show.inactive {
         let plural = if inactive == 1 { "" } else { "s" };
@@ -152,7 +160,7 @@ fn group_title(cluster: &Cluster, rsc: RscIdx, show: Show) -> String {
     format!("Resource Group: {}{}", resource.id, in_parentheses(cluster, rsc, &notes, show))
 }
 
-/// What is worth saying of a group or clone as a whole.
+/// The notes that groups and clones share: disabled, maintenance and unmanaged.
 pub(crate) fn common_notes(cluster: &Cluster, rsc: RscIdx) -> Vec<String> {
     let resource = &cluster[rsc];
     let mut notes = Vec::new();
@@ -167,7 +175,7 @@ pub(crate) fn common_notes(cluster: &Cluster, rsc: RscIdx) -> Vec<String> {
     notes
 }
 
-/// Notes, and the description where it is shown.
+/// The notes in parentheses, followed by the description if it is shown.
 pub(crate) fn in_parentheses(
     cluster: &Cluster,
     rsc: RscIdx,
@@ -182,14 +190,14 @@ pub(crate) fn in_parentheses(
     text
 }
 
-/// The description in parentheses, where it is shown.
+/// The description in parentheses, if it is shown.
 pub(crate) fn description(cluster: &Cluster, rsc: RscIdx, show: Show) -> String {
     let wanted = show.resource_only || show.descriptions;
     let text = cluster[rsc].def.attr("description").filter(|_| wanted);
     text.map_or(String::new(), |text| format!(" ({text})"))
 }
 
-/// How many primitives of each agent are active on each node.
+/// The brief format: the number of active primitives for each agent and node.
 fn brief(cluster: &Cluster, resources: &[RscIdx], show: Show) -> Vec<Entry> {
     let mut agents: BTreeMap<String, (usize, BTreeMap<NodeKey<'_>, usize>)> = BTreeMap::new();
     let primitives = resources.iter().filter(|rsc| cluster[**rsc].kind() == Kind::Primitive);
@@ -204,9 +212,9 @@ fn brief(cluster: &Cluster, resources: &[RscIdx], show: Show) -> Vec<Entry> {
         let (count, active) = agents.entry(agent).or_default();
         *count += 1;
         for node in &resource.running_on {
-            let of = &cluster[*node];
-            if of.online || of.unclean || !resource.is(RscFlags::MANAGED) {
-                *active.entry(NodeKey(&of.name)).or_default() += 1;
+            let details = &cluster[*node];
+            if details.online || details.unclean || !resource.is(RscFlags::MANAGED) {
+                *active.entry(NodeKey(&details.name)).or_default() += 1;
             }
         }
     }
@@ -227,7 +235,7 @@ fn brief(cluster: &Cluster, resources: &[RscIdx], show: Show) -> Vec<Entry> {
     lines
 }
 
-/// Names in the order of people: numbers in them by their value.
+/// Sorts node names naturally, with numbers compared by value.
 #[derive(PartialEq, Eq)]
 pub(crate) struct NodeKey<'a>(pub(crate) &'a str);
 

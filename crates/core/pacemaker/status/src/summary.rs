@@ -1,5 +1,5 @@
-//! The summary of a cluster: what it runs on, who coordinates it, when it was
-//! changed, how much of it there is, and some of its options.
+//! The "Cluster Summary" section: the stack, the DC, the last change, the numbers of nodes and
+//! resources, and some options.
 
 use pcmk_types::options::cluster::STONITH_TIMEOUT;
 use sched_model::Cluster;
@@ -12,23 +12,23 @@ use crate::{Element, Launcher, Sections, node_name};
 
 type Span = (Option<&'static str>, String);
 
-/// What is told of the cluster as a whole.
-struct Facts<'a> {
+/// The values that the text and XML summaries share.
+struct SummaryData<'a> {
     stack: &'a str,
     dc: Option<Dc<'a>>,
-    /// When the configuration was changed, by whom, with what, and where.
+    /// The time, user, client and node of the last configuration change.
     changed: [Option<&'a str>; 4],
 }
 
 struct Dc<'a> {
     node: sched_model::NodeIdx,
     version: Option<&'a str>,
-    /// Nodes have different versions.
+    /// Whether the nodes have different feature sets.
     is_mixed: bool,
 }
 
-impl<'a> Facts<'a> {
-    fn of(cluster: &'a Cluster) -> Self {
+impl<'a> SummaryData<'a> {
+    fn new(cluster: &'a Cluster) -> Self {
         let root = cluster.document.root();
         let node = cluster.node_order.iter().copied().find(|node| cluster[*node].is_dc);
         let version = option(cluster, "dc-version");
@@ -42,7 +42,7 @@ impl<'a> Facts<'a> {
     }
 }
 
-/// An option as it is written, where it is written once: the cluster itself wrote it.
+/// The value of an option that the controller maintains, if `crm_config` has it exactly once.
 fn option<'a>(cluster: &'a Cluster, name: &str) -> Option<&'a str> {
     let config = cluster.document.root().child("configuration")?.child("crm_config")?;
     let is = |node: &ha_xml::NodeRef<'_>| node.is("nvpair") && node.attr("name") == Some(name);
@@ -58,20 +58,20 @@ fn is_mixed(cluster: &Cluster) -> bool {
 }
 
 impl Report<'_> {
-    /// As a list; in HTML the options are one of their own.
+    /// The summary as a list. In HTML, the options form a second list.
     pub(crate) fn summary(&self, cluster: &Cluster, for_html: bool) -> Vec<Entry> {
-        let facts = Facts::of(cluster);
-        let has = |section| self.sections.any(section);
+        let data = SummaryData::new(cluster);
+        let has = |section| self.sections.intersects(section);
         let mut entries = Vec::new();
         if has(Sections::STACK) {
-            entries.push(self.stack(&facts));
+            entries.push(self.stack(&data));
         }
-        // That there is no coordinator is always told.
-        if has(Sections::DC) || facts.dc.is_none() {
-            entries.push(self.coordinator(cluster, &facts));
+        // A missing DC is shown even if its section is not selected.
+        if has(Sections::DC) || data.dc.is_none() {
+            entries.push(self.dc_line(cluster, &data));
         }
         if has(Sections::TIMES) {
-            entries.extend(self.times(&facts, for_html));
+            entries.extend(self.times(&data, for_html));
         }
         if has(Sections::COUNTS) {
             entries.extend(counts(cluster, self.instances));
@@ -88,8 +88,8 @@ impl Report<'_> {
         lists
     }
 
-    fn stack(&self, facts: &Facts<'_>) -> Entry {
-        let mut spans = vec![(Some("bold"), "Stack: ".into()), (None, facts.stack.into())];
+    fn stack(&self, data: &SummaryData<'_>) -> Entry {
+        let mut spans = vec![(Some("bold"), "Stack: ".into()), (None, data.stack.into())];
         if let Some(launcher) = self.launcher {
             let words = [" (", launcher.sentence(), ")"];
             spans.extend(words.map(|word| (None, word.to_owned())));
@@ -97,9 +97,9 @@ impl Report<'_> {
         line(spans)
     }
 
-    fn coordinator(&self, cluster: &Cluster, facts: &Facts<'_>) -> Entry {
+    fn dc_line(&self, cluster: &Cluster, data: &SummaryData<'_>) -> Entry {
         let mut spans = vec![(Some("bold"), "Current DC: ".into())];
-        let Some(dc) = &facts.dc else {
+        let Some(dc) = &data.dc else {
             spans.push((Some("warning"), "NONE".into()));
             return line(spans);
         };
@@ -118,43 +118,43 @@ impl Report<'_> {
         line(spans)
     }
 
-    fn times(&self, facts: &Facts<'_>, for_html: bool) -> [Entry; 2] {
+    fn times(&self, data: &SummaryData<'_>, for_html: bool) -> [Entry; 2] {
         let now = (self.clock.ctime)(self.now);
         let mut updated = vec![(Some("bold"), "Last updated: ".into()), (None, now)];
         if let Some(here) = self.here {
             updated.extend([" on ", here].map(|word| (None, word.to_owned())));
         }
         let mut changed = String::new();
-        for (before, what) in ["", " by ", " via ", " on "].iter().zip(facts.changed) {
-            if let Some(what) = what {
+        for (before, value) in ["", " by ", " via ", " on "].iter().zip(data.changed) {
+            if let Some(value) = value {
                 changed.push_str(before);
-                changed.push_str(what);
+                changed.push_str(value);
             }
         }
-        // The reference's text has two blanks there.
+        // Upstream's text output has two spaces here.
         let title = if for_html { "Last change: " } else { "Last change:  " };
         [line(updated), line(vec![(Some("bold"), title.into()), (None, changed)])]
     }
 
-    /// The summary for programs, where there is something in it.
+    /// The summary as XML, unless it would be empty.
     pub(crate) fn summary_xml(&self, cluster: &Cluster) -> Option<Element> {
-        let facts = Facts::of(cluster);
-        let has = |section| self.sections.any(section);
+        let data = SummaryData::new(cluster);
+        let has = |section| self.sections.intersects(section);
         let mut elements = Vec::new();
         if has(Sections::STACK) {
             let state =
                 self.launcher.filter(|_| self.show.has_newer_api(cluster)).map(Launcher::name);
-            let stack = Element::new("stack").with("type", facts.stack);
+            let stack = Element::new("stack").with("type", data.stack);
             elements.push(stack.with_opt("pacemakerd-state", state));
         }
-        if has(Sections::DC) || facts.dc.is_none() {
-            elements.push(coordinator_xml(cluster, &facts));
+        if has(Sections::DC) || data.dc.is_none() {
+            elements.push(dc_xml(cluster, &data));
         }
         if has(Sections::TIMES) {
             let here = self.here.filter(|_| self.show.has_newer_api(cluster));
             let updated = Element::new("last_update").with("time", (self.clock.ctime)(self.now));
             elements.push(updated.with_opt("origin", here));
-            let [time, user, client, origin] = facts.changed.map(Option::unwrap_or_default);
+            let [time, user, client, origin] = data.changed.map(Option::unwrap_or_default);
             let changed = Element::new("last_change").with("time", time).with("user", user);
             elements.push(changed.with("client", client).with("origin", origin));
         }
@@ -172,9 +172,9 @@ fn line(spans: Vec<Span>) -> Entry {
     Entry::Spans { spans, entries: Vec::new() }
 }
 
-fn coordinator_xml(cluster: &Cluster, facts: &Facts<'_>) -> Element {
+fn dc_xml(cluster: &Cluster, data: &SummaryData<'_>) -> Element {
     let element = Element::new("current_dc");
-    let Some(dc) = &facts.dc else { return element.flag("present", false) };
+    let Some(dc) = &data.dc else { return element.flag("present", false) };
     let node = &cluster[dc.node];
     element
         .flag("present", true)
@@ -293,8 +293,8 @@ fn options_xml(cluster: &Cluster) -> Element {
         .with_opt("stonith-timeout-ms", new.1)
 }
 
-/// What is told in large letters where nothing is managed; a blank line first.
-pub(crate) fn unmanaged(cluster: &Cluster) -> Vec<String> {
+/// The banner that is shown while resource management is disabled for the whole cluster.
+pub(crate) fn unmanaged_banner(cluster: &Cluster) -> Vec<String> {
     let lines = if cluster.options.maintenance {
         [
             "              *** Resource management is DISABLED ***",

@@ -1,14 +1,13 @@
-//! The order in which the reference hands out what it keeps by name.
+//! A map that iterates in the same order as a GLib hash table.
 //!
-//! Pacemaker 2.1.5 keeps names in GLib's hash tables and prints them as they
-//! lie there. People and scripts have got used to that order, so this is the
-//! same table: its hash (`pcmk__str_hash` in `lib/common/strings.c`), its sizes
-//! and its way of looking for room (GLib 2.74). Nothing is ever removed.
+//! Pacemaker 2.1.5 prints some lists in the order of its hash tables, and users and scripts rely on
+//! that order. This table therefore has the same hash function (`pcmk__str_hash` in
+//! `lib/common/strings.c`), and the sizes and probing of GLib 2.74. Removal is not supported.
 
-/// Sizes are powers of two from here on.
-const SMALLEST_SHIFT: usize = 3;
+/// The base-2 logarithm of the initial size.
+const MIN_SHIFT: usize = 3;
 
-/// What the hash is divided by at each size.
+/// The prime modulus for each table size, by the size's base-2 logarithm.
 const MODULI: [u32; 32] = [
     1,
     2,
@@ -44,16 +43,17 @@ const MODULI: [u32; 32] = [
     2_147_483_647,
 ];
 
-/// Values by name.
+/// A hash table with string keys and GLib's iteration order.
 #[derive(Clone, Debug)]
+#[deprecated = "later:Table=GlibHashTable"]
 pub struct Table<V> {
-    slots: Vec<Option<Entry<V>>>,
+    slots: Vec<Option<Slot<V>>>,
     shift: usize,
     count: usize,
 }
 
 #[derive(Clone, Debug)]
-struct Entry<V> {
+struct Slot<V> {
     hash: u32,
     name: String,
     value: V,
@@ -61,46 +61,42 @@ struct Entry<V> {
 
 impl<V> Default for Table<V> {
     fn default() -> Self {
-        Self { slots: empty(SMALLEST_SHIFT), shift: SMALLEST_SHIFT, count: 0 }
+        Self { slots: empty_slots(MIN_SHIFT), shift: MIN_SHIFT, count: 0 }
     }
 }
 
-fn empty<V>(shift: usize) -> Vec<Option<Entry<V>>> {
+fn empty_slots<V>(shift: usize) -> Vec<Option<Slot<V>>> {
     std::iter::repeat_with(|| None).take(1 << shift).collect()
 }
 
 impl<V> Table<V> {
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.count
     }
 
-    /// Whether there is none.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// The value of a name.
     pub fn get(&self, name: &str) -> Option<&V> {
         let at = self.slot(hash(name), name);
         self.slots[at].as_ref().map(|entry| &entry.value)
     }
 
-    /// The value of a name, which is made when there is none.
     pub fn get_or_insert_with(&mut self, name: &str, make: impl FnOnce() -> V) -> &mut V {
         if self.get(name).is_none() {
             self.insert(name, make());
         }
         let at = self.slot(hash(name), name);
-        &mut self.slots[at].as_mut().expect("just seen to").value
+        &mut self.slots[at].as_mut().expect("inserted above").value
     }
 
-    /// Sets the value of a name; a name that is there keeps its place.
+    /// Sets a value. An existing name keeps its slot.
     pub fn insert(&mut self, name: &str, value: V) {
         let hash = hash(name);
         let at = self.slot(hash, name);
         let is_new = self.slots[at].is_none();
-        self.slots[at] = Some(Entry { hash, name: name.to_owned(), value });
+        self.slots[at] = Some(Slot { hash, name: name.to_owned(), value });
         if is_new {
             self.count += 1;
             if self.slots.len() <= self.count + self.count / 16 {
@@ -109,15 +105,15 @@ impl<V> Table<V> {
         }
     }
 
-    /// All, as the reference goes through them.
+    /// Iterates in slot order, as `GHashTableIter` does.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &V)> {
         self.slots.iter().flatten().map(|entry| (entry.name.as_str(), &entry.value))
     }
 
-    /// Where a name is, or would come.
+    /// The slot that holds a name, or the free slot in which it would be inserted.
     fn slot(&self, hash: u32, name: &str) -> usize {
-        let is_here = |entry: &Entry<V>| entry.hash == hash && entry.name == name;
-        let mut at = start(hash, self.shift);
+        let is_here = |entry: &Slot<V>| entry.hash == hash && entry.name == name;
+        let mut at = first_slot(hash, self.shift);
         let mut step = 0;
         while self.slots[at].as_ref().is_some_and(|entry| !is_here(entry)) {
             step += 1;
@@ -126,13 +122,12 @@ impl<V> Table<V> {
         at
     }
 
-    /// A larger table. Entries are moved in the order in which they lie; one
-    /// that finds another in its new place, which was not moved yet, takes the
-    /// place, and that one is moved next.
+    /// Resizes the table in place, as GLib does. Entries are moved in slot order. If an entry's new
+    /// slot holds one that has not been moved yet, that one is evicted and moved next.
     fn grow(&mut self) {
         let wanted = self.count * 4 / 3;
-        let bits = usize::try_from(usize::BITS - wanted.leading_zeros()).unwrap_or(SMALLEST_SHIFT);
-        self.shift = bits.max(SMALLEST_SHIFT).min(MODULI.len() - 1);
+        let bits = usize::try_from(usize::BITS - wanted.leading_zeros()).unwrap_or(MIN_SHIFT);
+        self.shift = bits.max(MIN_SHIFT).min(MODULI.len() - 1);
         let old = self.slots.len();
         let size = 1 << self.shift;
         self.slots.resize_with(size.max(old), || None);
@@ -143,7 +138,7 @@ impl<V> Table<V> {
             }
             let mut next = self.slots[from].take();
             while let Some(entry) = next {
-                let mut at = start(entry.hash, self.shift);
+                let mut at = first_slot(entry.hash, self.shift);
                 let mut step = 0;
                 while moved[at] {
                     step += 1;
@@ -157,12 +152,12 @@ impl<V> Table<V> {
     }
 }
 
-fn start(hash: u32, shift: usize) -> usize {
+fn first_slot(hash: u32, shift: usize) -> usize {
     (hash.wrapping_mul(11) % MODULI[shift]) as usize
 }
 
-/// Bytes as signed numbers, each times a power of 31. 0 and 1 mean free places
-/// in the reference's table.
+/// The polynomial hash with base 31 over signed bytes. GLib reserves 0 and 1 for free and deleted
+/// slots.
 fn hash(name: &str) -> u32 {
     let add = |hash: u32, byte: u8| {
         (hash << 5).wrapping_sub(hash).wrapping_add_signed(i32::from(byte.cast_signed()))

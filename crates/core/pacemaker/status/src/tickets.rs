@@ -1,4 +1,4 @@
-//! Tickets of clusters on several sites.
+//! The "Tickets" section, for multi-site clusters.
 
 use ha_xml::NodeRef;
 use sched_model::Cluster;
@@ -8,40 +8,40 @@ use crate::entry::Entry;
 use crate::report::Report;
 use crate::tables::Table;
 
-/// A ticket: what the status says of it, in the reference's order.
-struct Told {
+/// The attributes of a `ticket_state` element, in upstream's order.
+struct TicketState {
     attributes: Table<String>,
 }
 
-/// All tickets, those that only constraints name behind the others, in the
-/// reference's order.
-fn all(cluster: &Cluster) -> Table<Told> {
+/// All tickets in upstream's order. Those that only constraints name are inserted last.
+fn all_tickets(cluster: &Cluster) -> Table<TicketState> {
     let root = cluster.document.root();
-    let mut tickets = Table::<Told>::default();
+    let mut tickets = Table::<TicketState>::default();
     let sections = root.child("status").into_iter().flat_map(NodeRef::elements);
     let states = sections.filter(|section| section.is("tickets")).flat_map(NodeRef::elements);
     for state in states.filter(|state| state.is("ticket_state")) {
         let Some(id) = state.attr("id").filter(|id| !id.is_empty()) else { continue };
-        let told = tickets.get_or_insert_with(id, || Told { attributes: Table::default() });
+        let ticket_state =
+            tickets.get_or_insert_with(id, || TicketState { attributes: Table::default() });
         for attribute in state.attrs().filter(|attribute| attribute.name != "id") {
-            told.attributes.insert(attribute.name, attribute.value.to_owned());
+            ticket_state.attributes.insert(attribute.name, attribute.value.to_owned());
         }
     }
     let constraints = root.child("configuration").and_then(|config| config.child("constraints"));
     let constraints = constraints.into_iter().flat_map(NodeRef::elements);
-    for needed in constraints.filter(|constraint| constraint.is("rsc_ticket")) {
-        let name = needed.attr("ticket").filter(|name| cluster.tickets.contains_key(*name));
+    for constraint in constraints.filter(|constraint| constraint.is("rsc_ticket")) {
+        let name = constraint.attr("ticket").filter(|name| cluster.tickets.contains_key(*name));
         if let Some(name) = name {
-            tickets.get_or_insert_with(name, || Told { attributes: Table::default() });
+            tickets.get_or_insert_with(name, || TicketState { attributes: Table::default() });
         }
     }
     tickets
 }
 
 impl Report<'_> {
-    /// The tickets; nothing where there are none.
+    /// The section, or nothing if there are no tickets.
     pub(crate) fn tickets(&self, cluster: &Cluster) -> Vec<Entry> {
-        let tickets = all(cluster);
+        let tickets = all_tickets(cluster);
         let lines = tickets.iter().map(|(name, _)| {
             let ticket = cluster.tickets.get(name).cloned().unwrap_or_default();
             let state = if ticket.granted { "granted" } else { "revoked" };
@@ -55,10 +55,10 @@ impl Report<'_> {
         if lines.is_empty() { lines } else { vec![Entry::list("Tickets", lines)] }
     }
 
-    /// The same as XML.
+    /// As [`Self::tickets`], in XML.
     pub(crate) fn tickets_xml(&self, cluster: &Cluster) -> Option<Element> {
-        let tickets = all(cluster);
-        let element = |(name, told): (&str, &Told)| {
+        let tickets = all_tickets(cluster);
+        let element = |(name, ticket_state): (&str, &TicketState)| {
             let ticket = cluster.tickets.get(name).cloned().unwrap_or_default();
             let granted = ticket.last_granted.map(|when| (self.clock.ctime)(when));
             let mut element = Element::new("ticket")
@@ -68,7 +68,7 @@ impl Report<'_> {
                 .with_opt("last-granted", granted);
             let known = ["last-granted", "expires", "standby", "id", "status"];
             if self.show.has_newer_api(cluster) {
-                let more = told.attributes.iter().filter(|(name, _)| !known.contains(name));
+                let more = ticket_state.attributes.iter().filter(|(name, _)| !known.contains(name));
                 element = more
                     .fold(element, |element, (name, value)| element.with(name.to_owned(), value));
             }

@@ -1,41 +1,41 @@
-//! Resources as XML, by the API schema of version 2.25 or 2.38.
+//! [STATUS-6] Formats resources as XML, for API version 2.25 or 2.38.
 
 use sched_model::definition::Kind;
 use sched_model::{Cluster, Resource, RscFlags, RscIdx};
 
 use crate::{Element, Only, Show, bundles, clones, primitive, resources};
 
-/// The resources; nothing where none has a place.
-pub fn resource_list_xml(cluster: &Cluster, only: &Only, show: Show) -> Option<Element> {
+/// The `resources` element, unless no resource is listed.
+pub fn resource_list_xml(cluster: &Cluster, filter: &Only, show: Show) -> Option<Element> {
     let show = Show { brief: false, ..show };
     if show.by_node && !show.inactive {
         return None;
     }
-    let listed = resources::listed(cluster, only, show);
-    let elements = listed.iter().flat_map(|rsc| resource_xml(cluster, *rsc, only, show));
+    let listed = resources::listed(cluster, filter, show);
+    let elements = listed.iter().flat_map(|rsc| resource_xml(cluster, *rsc, filter, show));
     (!listed.is_empty()).then(|| Element::new("resources").with_children(elements))
 }
 
-/// A resource alone.
+/// One resource, unfiltered.
 pub fn resource_xml_alone(cluster: &Cluster, rsc: RscIdx, show: Show) -> Option<Element> {
     resource_xml(cluster, rsc, &Only::default(), show)
 }
 
-/// A resource of any kind, where it is shown.
+/// A resource of any kind, if it passes the filter.
 pub(crate) fn resource_xml(
     cluster: &Cluster,
     rsc: RscIdx,
-    only: &Only,
+    filter: &Only,
     show: Show,
 ) -> Option<Element> {
-    if !only.has(cluster, rsc, true) {
+    if !filter.includes(cluster, rsc, true) {
         return None;
     }
     match cluster[rsc].kind() {
         Kind::Primitive => Some(primitive_xml(cluster, rsc, show)),
-        Kind::Group => group_xml(cluster, rsc, only, show),
-        Kind::Clone => clone_xml(cluster, rsc, only, show),
-        Kind::Bundle => bundle_xml(cluster, rsc, only, show),
+        Kind::Group => group_xml(cluster, rsc, filter, show),
+        Kind::Clone => clone_xml(cluster, rsc, filter, show),
+        Kind::Bundle => bundle_xml(cluster, rsc, filter, show),
     }
 }
 
@@ -82,9 +82,9 @@ fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
     }))
 }
 
-fn group_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Element> {
+fn group_xml(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Element> {
     let resource = &cluster[rsc];
-    let members = resources::shown_members(cluster, rsc, only, show);
+    let members = resources::shown_members(cluster, rsc, filter, show);
     let first = members.first()?;
     // Pacemaker 2.1.9 counts from the first member that is shown, 2.1.5 counts all members.
     let counted =
@@ -96,13 +96,13 @@ fn group_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("disabled", cluster.is_disabled(rsc))
         .with_opt("description", description(resource, show));
-    let members = members.iter().filter_map(|child| resource_xml(cluster, *child, only, show));
+    let members = members.iter().filter_map(|child| resource_xml(cluster, *child, filter, show));
     Some(element.with_children(members))
 }
 
-fn clone_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Element> {
+fn clone_xml(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Element> {
     let resource = &cluster[rsc];
-    let children = clones::instances(cluster, rsc, only);
+    let children = clones::instances(cluster, rsc, filter);
     let of_instance =
         || resource.children.first().and_then(|child| cluster[*child].meta("target-role"));
     let element = Element::new("clone")
@@ -116,15 +116,15 @@ fn clone_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<
         .flag("failure_ignored", resource.is(RscFlags::IGNORE_FAILURE))
         .with_opt("target_role", resource.meta("target-role").or_else(of_instance))
         .with_opt("description", description(resource, show));
-    let all = only.all_resources();
+    let all = filter.all_resources();
     let instances = children.iter().filter_map(|child| resource_xml(cluster, *child, &all, show));
     (!children.is_empty()).then(|| element.with_children(instances))
 }
 
-fn bundle_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Element> {
+fn bundle_xml(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Element> {
     let resource = &cluster[rsc];
     let configured = &resource.as_bundle()?.configured;
-    let replicas = bundles::shown_replicas(cluster, rsc, only);
+    let replicas = bundles::shown_replicas(cluster, rsc, filter);
     let element = Element::new("bundle")
         .with("id", &*resource.id)
         .with("type", configured.agent.name())
@@ -135,8 +135,8 @@ fn bundle_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option
         .flag("failed", resource.is(RscFlags::FAILED))
         .with_opt("description", description(resource, show));
     let inside = replicas.iter().map(|replica| {
-        let parts = bundles::shown_parts(cluster, rsc, replica, only);
-        let parts = parts.into_iter().filter_map(|part| resource_xml(cluster, part, only, show));
+        let parts = bundles::shown_parts(cluster, rsc, replica, filter);
+        let parts = parts.into_iter().filter_map(|part| resource_xml(cluster, part, filter, show));
         Element::new("replica").with("id", replica.offset.to_string()).with_children(parts)
     });
     (!replicas.is_empty()).then(|| element.with_children(inside))

@@ -1,4 +1,4 @@
-//! The status sections of the reference's scheduler cases.
+//! Compares the status and execution sections with the summaries of upstream's scheduler cases.
 
 #![allow(clippy::disallowed_methods, reason = "a test reads its cases and runs the reference")]
 
@@ -14,10 +14,10 @@ fn name(file: &Path) -> String {
     file.file_stem().expect("a name").to_string_lossy().into_owned()
 }
 
-/// The beginning of 2027, when all that the inputs say of times has passed.
+/// The start of 2027, which is after every time that the inputs mention.
 const LATER: i64 = 1_798_761_600;
 
-/// The cluster of an input, at its own time or later than all of it.
+/// Unpacks an input at its `execution-date`, or else at [`LATER`].
 fn cluster(file: &Path) -> Cluster {
     let text = std::fs::read(file).expect("readable");
     let cib = Document::parse(&text).expect("well-formed");
@@ -40,24 +40,25 @@ mod golden {
     #[test]
     #[ignore = "needs upstream's scheduler cases"]
     fn cases_of_the_reference() {
-        let folder = testkit::scheduler_cases();
+        let dir = testkit::scheduler_cases();
         let mut wrong = Vec::new();
         for file in testkit::scheduler_inputs() {
             let name = name(&file);
-            let summary = folder.join("summary").join(format!("{name}.summary"));
+            let summary = dir.join("summary").join(format!("{name}.summary"));
             let summary = std::fs::read_to_string(summary).expect("a summary");
             let show = Show { pending: true, ..Show::SIMULATION };
             let entries = cluster_status(&cluster(&file), &Only::default(), show);
             let mut text = String::new();
             Entry::list("Current cluster status", entries).write(0, &mut text);
-            let ours: Vec<&str> = text.lines().filter(|line| !line.is_empty()).collect();
-            let theirs = expected(&summary);
-            if ours != theirs {
-                let differs = ours.iter().zip(&theirs).find(|(ours, theirs)| ours != theirs);
+            let actual: Vec<&str> = text.lines().filter(|line| !line.is_empty()).collect();
+            let upstream = expected(&summary);
+            if actual != upstream {
+                let differs =
+                    actual.iter().zip(&upstream).find(|(actual, upstream)| actual != upstream);
                 wrong.push(format!(
                     "{name}: {differs:?} ({} and {} lines)",
-                    ours.len(),
-                    theirs.len()
+                    actual.len(),
+                    upstream.len()
                 ));
             }
         }
@@ -107,12 +108,12 @@ mod execution {
     #[test]
     #[ignore = "needs upstream's scheduler cases"]
     fn cases_of_the_reference() {
-        let folder = testkit::scheduler_cases();
+        let dir = testkit::scheduler_cases();
         let mut wrong = Vec::new();
         for file in testkit::scheduler_inputs() {
             let name = name(&file);
             let read = |kind: &str, extension: &str| {
-                let file = folder.join(kind).join(format!("{name}.{extension}"));
+                let file = dir.join(kind).join(format!("{name}.{extension}"));
                 std::fs::read_to_string(file).expect("readable")
             };
             let (graph, summary) = (read("exp", "exp"), read("summary", "summary"));
@@ -120,13 +121,14 @@ mod execution {
             let mut walk = Walk::new(Graph::read(graph.root()).expect("a graph"));
             let mut simulation = Simulation { cluster: cluster(&file), lines: Vec::new() };
             while walk.pass(&mut simulation).0 == Pass::Active {}
-            let (ours, theirs) = (simulation.lines, expected(&summary));
-            if ours != theirs {
-                let differs = ours.iter().zip(&theirs).find(|(ours, theirs)| ours != theirs);
+            let (actual, upstream) = (simulation.lines, expected(&summary));
+            if actual != upstream {
+                let differs =
+                    actual.iter().zip(&upstream).find(|(actual, upstream)| actual != upstream);
                 wrong.push(format!(
                     "{name}: {differs:?} ({} and {} lines)",
-                    ours.len(),
-                    theirs.len()
+                    actual.len(),
+                    upstream.len()
                 ));
             }
         }

@@ -1,6 +1,7 @@
-//! The same sections beside Debian's `crm_mon`, with all that it can be asked for.
+//! Compares the node and resource lists with those of Debian's `crm_mon`, under combinations of its
+//! options.
 //!
-//! One case of seventeen; all with `STATUS_ALL=1`.
+//! Every seventeenth case is used, or all of them with `STATUS_ALL=1`.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -17,9 +18,9 @@ use super::{cluster, name};
 
 const STEP: usize = 17;
 
-type Set = fn(&mut Show);
+type SetOption = fn(&mut Show);
 
-const OPTIONS: [(&str, Set); 4] = [
+const OPTIONS: [(&str, SetOption); 4] = [
     ("--inactive", |show| show.inactive = true),
     ("--group-by-node", |show| show.by_node = true),
     ("--brief", |show| show.brief = true),
@@ -29,8 +30,8 @@ const OPTIONS: [(&str, Set); 4] = [
     }),
 ];
 
-/// The versions differ in what these show.
-const OF_VERSIONS: [&str; 5] = [
+/// The cases whose status differs between Pacemaker 2.1.5 and 2.1.9.
+const VERSION_DEPENDENT: [&str; 5] = [
     "expired-stop-1",
     "leftover-pending-monitor",
     "pending-node-no-uname",
@@ -47,11 +48,13 @@ struct Case {
     args: Vec<String>,
 }
 
-/// Cases that Debian's version reads, at no time of their own.
+/// Calls `check` for the cases that Debian's version can read and that have no `execution-date`.
 fn each_case(mut check: impl FnMut(&Case, &Path)) {
     let all = std::env::var_os("STATUS_ALL").is_some();
     for (index, file) in testkit::scheduler_inputs().into_iter().enumerate() {
-        if (!index.is_multiple_of(STEP) && !all) || OF_VERSIONS.contains(&name(&file).as_str()) {
+        if (!index.is_multiple_of(STEP) && !all)
+            || VERSION_DEPENDENT.contains(&name(&file).as_str())
+        {
             continue;
         }
         let cluster = cluster(&file);
@@ -76,13 +79,13 @@ fn each_case(mut check: impl FnMut(&Case, &Path)) {
                 set(&mut case.show);
             }
         }
-        ask_for_some(&mut case, index);
+        add_filters(&mut case, index);
         check(&case, &file);
     }
 }
 
-/// Now and then one node, one resource.
-fn ask_for_some(case: &mut Case, index: usize) {
+/// Adds a node filter or a resource filter to some of the cases.
+fn add_filters(case: &mut Case, index: usize) {
     let cluster = &case.cluster;
     if index.is_multiple_of(5) && !cluster.node_order.is_empty() {
         let node = cluster.node_order[index % cluster.node_order.len()];
@@ -98,7 +101,7 @@ fn ask_for_some(case: &mut Case, index: usize) {
     }
 }
 
-fn theirs(case: &Case, file: &Path, more: &[&str]) -> String {
+fn upstream(case: &Case, file: &Path, more: &[&str]) -> String {
     let output = Command::new("/usr/sbin/crm_mon")
         .env("CIB_file", file)
         .args(["-1", "--include=none,nodes,resources"])
@@ -109,7 +112,8 @@ fn theirs(case: &Case, file: &Path, more: &[&str]) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// 2.1.5 has no word for maintenance, and tells a version of nodes that leave.
+/// Removes known differences: 2.1.5 shows maintenance as "unmanaged", and shows the feature set of
+/// nodes that are shutting down.
 fn comparable(text: &str) -> String {
     let text = text.replace(", feature set <3.15.1", "");
     text.replace("maintenance)", "unmanaged)").trim_end().to_string()
@@ -120,20 +124,20 @@ fn comparable(text: &str) -> String {
 fn text_of_crm_mon() {
     let mut wrong = Vec::new();
     each_case(|case, file| {
-        let theirs = theirs(case, file, &[]);
-        // Without a DC it says so, whatever it is asked for.
-        let theirs = match theirs.strip_prefix("Cluster Summary:\n") {
+        let upstream = upstream(case, file, &[]);
+        // `crm_mon` reports a missing DC even if that section is not selected.
+        let upstream = match upstream.strip_prefix("Cluster Summary:\n") {
             Some(summary) => summary.split_once("\n\n").map_or("", |(_, rest)| rest),
-            None => &theirs,
+            None => &upstream,
         };
-        let mut ours = String::new();
+        let mut actual = String::new();
         for entry in cluster_status(&case.cluster, &case.only, case.show) {
-            entry.write(0, &mut ours);
+            entry.write(0, &mut actual);
         }
-        let (ours, theirs) = (comparable(&ours), comparable(theirs));
-        if ours != theirs {
+        let (actual, upstream) = (comparable(&actual), comparable(upstream));
+        if actual != upstream {
             let (name, args) = (&case.name, &case.args);
-            wrong.push(format!("{name} {args:?}\nours\n{ours}\ntheirs\n{theirs}\n"));
+            wrong.push(format!("{name} {args:?}\nours\n{actual}\ntheirs\n{upstream}\n"));
         }
     });
     assert!(wrong.is_empty(), "{} are wrong:\n{}", wrong.len(), wrong.join("\n"));
@@ -157,26 +161,27 @@ fn print(element: &Element, into: &mut String) {
 fn xml_of_crm_mon() {
     let mut wrong = Vec::new();
     each_case(|case, file| {
-        // XML is always whole: the brief form since 2.1.6.
+        // Since 2.1.6, the brief format does not apply to XML.
         let args = case.args.iter().filter(|arg| *arg != "--brief").cloned().collect();
         let show = Show { inactive: true, ..case.show };
         let case = &Case { args, show, ..case.clone() };
-        let theirs = Document::parse(theirs(case, file, &["--output-as=xml"]).as_bytes());
-        let theirs = theirs.expect("well-formed");
-        let sections = theirs.root().elements().filter(|e| e.is("nodes") || e.is("resources"));
-        let theirs: String = sections.map(|section| section.to_text(Form::FORMATTED)).collect();
-        let mut ours = String::new();
+        let upstream = Document::parse(upstream(case, file, &["--output-as=xml"]).as_bytes());
+        let upstream = upstream.expect("well-formed");
+        let sections = upstream.root().elements().filter(|e| e.is("nodes") || e.is("resources"));
+        let upstream: String = sections.map(|section| section.to_text(Form::FORMATTED)).collect();
+        let mut actual = String::new();
         for element in cluster_status_xml(&case.cluster, &case.only, case.show) {
             let mut text = String::new();
             print(&element, &mut text);
             let element = Document::parse(text.as_bytes()).expect("well-formed");
-            ours.push_str(&element.to_text(Form::FORMATTED));
+            actual.push_str(&element.to_text(Form::FORMATTED));
         }
         let versions = |text: &str| text.replace(" feature_set=\"&lt;3.15.1\"", "");
-        if versions(&ours) != versions(&theirs) {
+        if versions(&actual) != versions(&upstream) {
             let (name, args) = (&case.name, &case.args);
-            let differs = ours.lines().zip(theirs.lines()).find(|(ours, theirs)| ours != theirs);
-            wrong.push(format!("{name} {args:?} {differs:#?}\nours\n{ours}\ntheirs\n{theirs}"));
+            let differs =
+                actual.lines().zip(upstream.lines()).find(|(actual, upstream)| actual != upstream);
+            wrong.push(format!("{name} {args:?} {differs:#?}\nours\n{actual}\ntheirs\n{upstream}"));
         }
     });
     assert!(wrong.is_empty(), "{} are wrong:\n{}", wrong.len(), wrong.join("\n"));
@@ -187,8 +192,8 @@ fn xml_of_crm_mon() {
 fn html_of_crm_mon() {
     let mut wrong = Vec::new();
     each_case(|case, file| {
-        let theirs = theirs(case, file, &["--output-as=html"]);
-        let (_, body) = theirs.split_once("<body>\n").expect("a page");
+        let upstream = upstream(case, file, &["--output-as=html"]);
+        let (_, body) = upstream.split_once("<body>\n").expect("a page");
         let (body, _) = body.split_once("</body>").expect("a page");
         let body = match body.strip_prefix("<h2>Cluster Summary</h2>\n") {
             Some(summary) => summary
@@ -196,13 +201,13 @@ fn html_of_crm_mon() {
                 .map_or(String::new(), |(_, rest)| format!("<h2>{rest}")),
             None => body.to_string(),
         };
-        let ours = html(&cluster_status_for_html(&case.cluster, &case.only, case.show));
+        let actual = html(&cluster_status_for_html(&case.cluster, &case.only, case.show));
         let versions =
             |text: &str| comparable(&text.replace("<span>, feature set &lt;3.15.1</span>", ""));
-        let (ours, theirs) = (versions(&ours), versions(&body));
-        if ours != theirs {
+        let (actual, upstream) = (versions(&actual), versions(&body));
+        if actual != upstream {
             let (name, args) = (&case.name, &case.args);
-            wrong.push(format!("{name} {args:?}\nours\n{ours}\ntheirs\n{theirs}\n"));
+            wrong.push(format!("{name} {args:?}\nours\n{actual}\ntheirs\n{upstream}\n"));
         }
     });
     assert!(wrong.is_empty(), "{} are wrong:\n{}", wrong.len(), wrong.join("\n"));
