@@ -3,7 +3,7 @@
 use sched_model::attributes::value;
 use sched_model::{Cluster, NodeIdx};
 
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::{Element, Only, Show, node_name};
 
 /// The prefixes of the attributes that are not shown.

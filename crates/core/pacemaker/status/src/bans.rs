@@ -2,7 +2,7 @@
 
 use sched_model::{Cluster, NodeIdx, RscIdx};
 
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::report::Report;
 use crate::{Element, node_name};
 

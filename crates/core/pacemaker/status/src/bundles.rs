@@ -3,7 +3,7 @@
 use sched_model::resource::Replica;
 use sched_model::{Cluster, RscFlags, RscIdx};
 
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::{Only, Show, primitive, resources};
 
 pub(crate) fn entry(cluster: &Cluster, rsc: RscIdx, filter: &Only, show: Show) -> Option<Entry> {

@@ -6,7 +6,7 @@ use pcmk_types::ocf::agent_status_text_at;
 use sched_model::cluster::Whence;
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::resources::{NodeKey, common_notes, in_parentheses};
 use crate::{Only, Show, primitive, resources};
 

@@ -3,8 +3,8 @@
 use sched_model::failcount::Counting;
 use sched_model::{Cluster, NodeIdx};
 
-use crate::entry::Entry;
 use crate::filter::shows_history;
+use crate::output_item::Entry;
 use crate::{Element, Only, Show, node_name};
 
 /// The fail counts on the online nodes. The section is present even without failures, unless no

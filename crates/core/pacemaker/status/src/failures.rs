@@ -8,7 +8,7 @@ use pcmk_types::{ExecStatus, Task};
 use sched_model::Cluster;
 use sched_model::history::FailedOp;
 
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::{Element, Only};
 
 /// An operation's `queue-time` and `exec-time`, which the model does not keep.

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::report::Report;
 use crate::{Element, Sections};
 

@@ -7,8 +7,8 @@ use sched_model::failcount::{Counting, Failures};
 use sched_model::sort::merge_sort;
 use sched_model::{Cluster, NodeIdx, RscIdx};
 
-use crate::entry::Entry;
 use crate::filter::shows_history;
+use crate::output_item::Entry;
 use crate::report::Report;
 use crate::{Element, node_name};
 

@@ -9,7 +9,6 @@ mod attributes;
 mod bans;
 mod bundles;
 mod clones;
-mod entry;
 mod fail_counts;
 mod failures;
 mod fencing;
@@ -19,6 +18,7 @@ mod html;
 mod nodes;
 mod offline;
 mod options;
+mod output_item;
 mod planned;
 mod primitive;
 mod report;
@@ -32,7 +32,6 @@ mod xml;
 pub use actions::{executed, executed_xml};
 pub use attributes::{attribute_list, attribute_list_xml};
 pub use bans::Ban;
-pub use entry::Entry;
 pub use fail_counts::{failure_list, failure_list_xml};
 pub use failures::{failed_action_list, failed_action_list_xml, failed_action_sentences};
 pub use fencing::{FenceEvent, FenceState, reduce_fencing, sort_fencing};
@@ -42,6 +41,7 @@ pub use html::html;
 pub use nodes::{node_list, node_list_for_html, node_list_xml, node_name};
 pub use offline::include_offline_members;
 pub use options::Show;
+pub use output_item::Entry;
 pub use planned::{Planned, planned, planned_xml};
 pub use report::{Clock, Launcher, Report, health_line};
 pub use resources::{resource_entry, resource_line, resource_list};
@@ -54,7 +54,7 @@ use sched_model::Cluster;
 pub fn cluster_status(cluster: &Cluster, filter: &Only, show: Show) -> Vec<Entry> {
     let mut entries = node_list(cluster, filter, show);
     let resources = resource_list(cluster, filter, show, true);
-    entry::join(&mut entries, resources);
+    output_item::join(&mut entries, resources);
     entries
 }
 

@@ -3,7 +3,7 @@
 use sched_model::node::{Node, NodeKind};
 use sched_model::{Cluster, NodeIdx};
 
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::xml::resource_xml;
 use crate::{Element, Only, Show, resources};
 

@@ -3,7 +3,7 @@
 use sched_model::Role;
 
 use crate::Element;
-use crate::entry::Entry;
+use crate::output_item::Entry;
 
 /// The planned change of one resource. At least one of `from` and `to` is set.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use pcmk_types::ocf::agent_status_text_at;
 use sched_model::role::has_provider;
 use sched_model::{Cluster, NodeIdx, Resource, Role, RscFlags, RscIdx};
 
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::{Only, Show};
 
 /// A primitive's line, if it passes the filter.

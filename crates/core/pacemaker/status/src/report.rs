@@ -3,7 +3,7 @@
 use pcmk_types::codes::ExitCode;
 use sched_model::Cluster;
 
-use crate::entry::join;
+use crate::output_item::join;
 use crate::summary::unmanaged_banner;
 use crate::{Ban, Element, Entry, FenceEvent, Only, Sections, Show};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use sched_model::definition::Kind;
 use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
 
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::{Only, Show, bundles, clones, primitive};
 
 /// The resource list. With `note_if_empty`, an empty list gets a line such as "No resources".

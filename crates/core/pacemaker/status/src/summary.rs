@@ -5,8 +5,8 @@ use pcmk_types::options::cluster::STONITH_TIMEOUT;
 use sched_model::Cluster;
 use sched_model::role::NoQuorum;
 
-use crate::entry::Entry;
 use crate::nodes::feature_set;
+use crate::output_item::Entry;
 use crate::report::Report;
 use crate::{Element, Launcher, Sections, node_name};
 

@@ -4,7 +4,7 @@ use ha_xml::NodeRef;
 use sched_model::Cluster;
 
 use crate::Element;
-use crate::entry::Entry;
+use crate::output_item::Entry;
 use crate::report::Report;
 use crate::tables::Table;
 

@@ -6,17 +6,17 @@
 //!
 //! The XML is byte for byte that of Pacemaker 2.1.9 (`docs/spec/transition.md`).
 
+mod execution;
 mod graph;
 mod jobs;
+mod log_format;
 mod read;
-mod show;
-mod walk;
 mod write;
 
+pub use execution::{ActionIx, Executor, Initiated, Next, Pass, Progress, Walk};
 pub use graph::{Action, Graph, Header, Input, Kind, Place, Resource, Settings, Synapse, Text};
 pub use jobs::Jobs;
 pub use read::ReadError;
-pub use walk::{ActionIx, Executor, Initiated, Next, Pass, Progress, Walk};
 
 /// The mutants of the safety rules in the specification.
 pub const MUTANTS: &[&str] = &["TRANS-11/remove", "TRANS-11/weaken"];

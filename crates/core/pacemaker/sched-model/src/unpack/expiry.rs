@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use pcmk_types::{ExecStatus, Task, ocf};
 
-use super::entry::RecordedOp;
+use super::history_entry::RecordedOp;
 use crate::cluster::{Cluster, ParamCheck};
 use crate::digest::Verdict;
 use crate::failcount::Counting;

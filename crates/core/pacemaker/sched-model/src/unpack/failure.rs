@@ -3,7 +3,7 @@
 use pcmk_types::score::INFINITY;
 use pcmk_types::{Task, ocf};
 
-use super::entry::RecordedOp;
+use super::history_entry::RecordedOp;
 use crate::cluster::Cluster;
 use crate::history::EntryId;
 use crate::ids::RscIdx;

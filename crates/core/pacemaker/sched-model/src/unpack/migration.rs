@@ -10,7 +10,7 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::mutant;
 
-use super::entry::RecordedOp;
+use super::history_entry::RecordedOp;
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::{EntryId, RscHistory};

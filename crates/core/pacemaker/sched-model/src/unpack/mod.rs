@@ -2,16 +2,16 @@
 
 mod bundles;
 mod claims;
-mod complaints;
-mod entry;
 mod expiry;
 mod failure;
+mod history_entry;
 mod migration;
 mod nodes;
 mod online;
+mod resource_state;
 mod resources;
-mod state;
 mod status;
+mod validation;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

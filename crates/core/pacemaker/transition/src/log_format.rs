@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
+use crate::execution::{Pass, Progress, Walk};
 use crate::graph::{Kind, Synapse};
-use crate::walk::{Pass, Progress, Walk};
 
 impl Walk {
     /// One line for each action, with its state and its unconfirmed inputs, and one for each input
