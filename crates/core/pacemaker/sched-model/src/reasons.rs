@@ -3,7 +3,7 @@
 //! A [`ReasonLedger`] exists only after [`Cluster::record_reasons`]. Code that changes scores first
 //! sets the cause ([`Cluster::set_cause`]) and then records the change
 //! ([`Cluster::record_score_added`], [`Cluster::record_score_changes`]). When scores are rolled
-//! back, so are the records ([`Cluster::score_checkpoint`], [`Cluster::rollback_score_log`]).
+//! back, so are the records ([`Cluster::score_checkpoint`], [`Cluster::rollback_score_history`]).
 //!
 //! The records of a resource on a node therefore always add up to its score there. Any difference
 //! is recorded with the kind [`UNKNOWN`]. Without a ledger, each call costs one pointer check.
@@ -204,7 +204,7 @@ pub struct Step {
 
 /// The recorded score changes of one resource, oldest first.
 #[derive(Debug, Clone, Default)]
-#[deprecated = "later:Account=ScoreLog"]
+#[deprecated = "later:Account=ScoreHistory"]
 pub struct Account {
     pub steps: Vec<Step>,
     /// The score on each node that results from `steps`.
@@ -228,7 +228,7 @@ pub struct Statement {
 pub struct Ledger {
     /// The cause of the changes that are recorded next.
     cause: Arc<Cause>,
-    score_logs: BTreeMap<RscIdx, Account>,
+    score_histories: BTreeMap<RscIdx, Account>,
     failures: BTreeMap<(RscIdx, NodeIdx), Arc<Cause>>,
     /// The causes for which each node must be fenced.
     pub fencing: BTreeMap<NodeIdx, Vec<Arc<Cause>>>,
@@ -241,9 +241,9 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    #[deprecated = "later:account=score_log"]
+    #[deprecated = "later:account=score_history"]
     pub fn account(&self, rsc: RscIdx) -> Option<&Account> {
-        self.score_logs.get(&rsc)
+        self.score_histories.get(&rsc)
     }
 
     /// Why a resource counts as failed on a node.
@@ -315,7 +315,7 @@ impl Cluster {
     fn record_score(&mut self, rsc: RscIdx, node: NodeIdx, amount: Option<i32>) {
         let Some(actual) = self[rsc].allowed.get(node).map(|entry| entry.score) else { return };
         let Some(ledger) = &self.reasons else { return };
-        let log = ledger.score_logs.get(&rsc);
+        let log = ledger.score_histories.get(&rsc);
         let recorded = log.and_then(|log| log.scores.get(&node).copied());
         if amount.is_none() && recorded == Some(actual) {
             return;
@@ -327,7 +327,7 @@ impl Cluster {
         });
         let Some(ledger) = &mut self.reasons else { return };
         let cause = Arc::clone(&ledger.cause);
-        let log = ledger.score_logs.entry(rsc).or_default();
+        let log = ledger.score_histories.entry(rsc).or_default();
         let mut score = recorded.unwrap_or(0);
         let mut step = |change: Change, cause: &Arc<Cause>| {
             log.steps.push(Step { node, change, cause: Arc::clone(cause) });
@@ -347,18 +347,18 @@ impl Cluster {
         log.scores.insert(node, actual);
     }
 
-    /// The length of a resource's score log, for [`Cluster::rollback_score_log`].
+    /// The length of a resource's score history, for [`Cluster::rollback_score_history`].
     #[deprecated = "later:mark=score_checkpoint"]
     pub fn mark(&self, rsc: RscIdx) -> usize {
-        let account = self.reasons.as_ref().and_then(|ledger| ledger.score_logs.get(&rsc));
+        let account = self.reasons.as_ref().and_then(|ledger| ledger.score_histories.get(&rsc));
         account.map_or(0, |account| account.steps.len())
     }
 
     /// Discards the records after a checkpoint. The caller has already restored the scores.
-    #[deprecated = "later:take_back=rollback_score_log"]
+    #[deprecated = "later:take_back=rollback_score_history"]
     pub fn take_back(&mut self, rsc: RscIdx, mark: usize) {
         let Some(ledger) = &mut self.reasons else { return };
-        let Some(account) = ledger.score_logs.get_mut(&rsc) else { return };
+        let Some(account) = ledger.score_histories.get_mut(&rsc) else { return };
         account.steps.truncate(mark);
         for score in account.scores.values_mut() {
             *score = 0;
@@ -381,7 +381,7 @@ impl Cluster {
         self.settle(rsc);
         let scores = self[rsc].allowed.iter().map(|(node, entry)| (node, entry.score)).collect();
         if let Some(ledger) = &mut self.reasons {
-            let account = ledger.score_logs.get(&rsc).cloned().unwrap_or_default();
+            let account = ledger.score_histories.get(&rsc).cloned().unwrap_or_default();
             ledger.statements.push(Statement { phase, rsc, steps: account.steps, scores });
         }
     }
