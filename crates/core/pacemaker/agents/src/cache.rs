@@ -1,54 +1,55 @@
-//! Descriptions that were read, by agent.
+//! A cache of parsed agent metadata.
 
 use std::collections::BTreeMap;
 
 use crate::read::Metadata;
 
-/// An agent, by what makes it another one.
+/// Identifies an agent by its standard, provider and type.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AgentName {
     /// `ocf`, `lsb`, ...
     pub standard: String,
-    /// Empty where the standard has none.
+    /// Empty if the standard has no providers.
     pub provider: String,
     /// The agent's type.
     pub name: String,
 }
 
-/// A bound on what agents that come and go can fill.
-const MOST: usize = 10_000;
+/// Bounds the cache, because entries of agents that are no longer used are not removed.
+const MAX_ENTRIES: usize = 10_000;
 
-/// What was read of agents. An agent is asked again at each start of a resource,
-/// as it may have been replaced by another version; until then what is here
-/// counts.
+/// The latest metadata of each agent. The controller queries it again at each start of a resource,
+/// because the agent may have been replaced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Cache=MetadataCache"]
 pub struct Cache {
-    known: BTreeMap<AgentName, Metadata>,
+    entries: BTreeMap<AgentName, Metadata>,
 }
 
 impl Cache {
-    /// What is known of an agent.
+    #[deprecated = "later:find=get"]
     pub fn find(&self, agent: &AgentName) -> Option<&Metadata> {
-        self.known.get(agent)
+        self.entries.get(agent)
     }
 
-    /// Keeps what an agent has said, in place of what it said before. What does
-    /// not fit any more pushes out something else.
+    /// Stores an agent's metadata, replacing any earlier version. If the cache is full, another
+    /// entry is evicted.
+    #[deprecated = "later:keep=insert"]
     pub fn keep(&mut self, agent: AgentName, metadata: Metadata) {
-        if self.known.len() >= MOST && !self.known.contains_key(&agent) {
-            self.known.pop_first();
+        if self.entries.len() >= MAX_ENTRIES && !self.entries.contains_key(&agent) {
+            self.entries.pop_first();
         }
-        self.known.insert(agent, metadata);
+        self.entries.insert(agent, metadata);
     }
 
-    /// Forgets one agent.
+    #[deprecated = "later:forget=remove"]
     pub fn forget(&mut self, agent: &AgentName) {
-        self.known.remove(agent);
+        self.entries.remove(agent);
     }
 
-    /// Forgets all: the executor that was asked is gone.
+    /// Removes all entries, for use when the connection to the executor is lost.
     pub fn clear(&mut self) {
-        self.known.clear();
+        self.entries.clear();
     }
 }
 
@@ -77,12 +78,12 @@ mod tests {
     #[test]
     fn it_is_bounded() {
         let mut cache = Cache::default();
-        for number in 0..MOST + 5 {
+        for number in 0..MAX_ENTRIES + 5 {
             cache.keep(agent(&format!("a{number:06}")), Metadata::default());
         }
-        assert_eq!(cache.known.len(), MOST);
-        assert!(cache.find(&agent(&format!("a{:06}", MOST + 4))).is_some());
+        assert_eq!(cache.entries.len(), MAX_ENTRIES);
+        assert!(cache.find(&agent(&format!("a{:06}", MAX_ENTRIES + 4))).is_some());
         cache.clear();
-        assert_eq!(cache.known.len(), 0);
+        assert_eq!(cache.entries.len(), 0);
     }
 }

@@ -1,15 +1,16 @@
-//! What agents say about themselves.
+//! What the daemons and tools know about resource, fence and alert agents: their metadata, their
+//! input, and the meaning of their results. This crate runs no programs and reads no files.
 //!
-//! An agent describes itself in XML when it is asked for `meta-data`: which
-//! parameters it has, which of them matter to the cluster in which way, and which
-//! actions with which defaults ([`Metadata`]). Init scripts cannot be asked; what
-//! is known of them stands in a comment ([`lsb`]); a unit of systemd has a line about
-//! itself ([`mod@unit`]). What was read once is kept by agent ([`Cache`]).
-//! All metadata, also that of fence agents, is parsed by [`recover`], which tolerates broken XML.
+//! | Module | Purpose |
+//! |---|---|
+//! | [`Metadata`], [`MetadataCache`] | The parameters and actions in the output of an agent's `meta-data` action |
+//! | [`recover`] | The XML reader for all metadata, which tolerates malformed documents |
+//! | [`lsb`], [`mod@unit`] | Generated metadata for init scripts and systemd units, which print none |
+//! | [`standard`] | The path, environment and exit status of a resource agent, for each standard |
+//! | [`fence`], [`linux_ha`] | Fence devices, and the capabilities and input of their agents |
+//! | [`alerts`] | The alert configuration, and the environment of alert agents for each event |
 //!
-//! The daemons and the tools run agents in the same way: [`standard`] finds a resource agent,
-//! builds its environment and interprets its exit status, and [`fence`] builds the input of a
-//! fence agent.
+//! `docs/spec/agents.md` has the requirements.
 //!
 //! ```
 //! use agents::{Metadata, Standard};
@@ -25,8 +26,8 @@
 //! assert!(read.complaints.is_empty());
 //! ```
 //!
-//! Sources: the OCF Resource Agent API 1.1, and how the controller of Pacemaker
-//! 2.1.9 (`daemons/controld/controld_metadata.c`) takes what agents say.
+//! Sources: the OCF Resource Agent API 1.1, and `daemons/controld/controld_metadata.c` of Pacemaker
+//! 2.1.9.
 
 pub mod alerts;
 mod cache;

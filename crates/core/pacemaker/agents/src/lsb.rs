@@ -1,23 +1,22 @@
-//! Init scripts: what is known of them stands in a comment between two marks, and
-//! is put into the form in which other agents describe themselves.
+//! Generates agent metadata for an LSB init script from its `INIT INFO` comment block.
 //!
-//! Source: "Comment Conventions for Init Scripts" of the LSB, and what Debian's
-//! `crm_resource --show-metadata` 2.1.5 makes of it.
+//! Source: "Comment Conventions for Init Scripts" of the LSB, and the output of `crm_resource
+//! --show-metadata` in Debian's Pacemaker 2.1.5.
 
 use std::fmt::Write as _;
 
-/// Lines longer than this are cut by the reference, and so here.
-const LINE: usize = 1023;
+/// As in Pacemaker, longer lines are truncated.
+const MAX_LINE_BYTES: usize = 1023;
 
-/// What the comment says, each with its line end.
+/// The fields of the comment block. Each value includes its line break.
 #[derive(Debug, Default)]
-struct Header<'a> {
-    single: [Option<&'a str>; 8],
+struct InitInfo<'a> {
+    fields: [Option<&'a str>; 8],
     description: Option<String>,
 }
 
-/// Names of single lines: in the order of the form, then the short description.
-const SINGLE: [&str; 8] = [
+/// The fields that have one line. All but the last are copied to `<special>`, in this order.
+const FIELD_NAMES: [&str; 8] = [
     "Provides",
     "Required-Start",
     "Required-Stop",
@@ -27,16 +26,16 @@ const SINGLE: [&str; 8] = [
     "Default-Stop",
     "Short-Description",
 ];
-const SHORT: usize = 7;
+const SHORT_DESCRIPTION: usize = 7;
 
-/// The description of the init script `name`, whose text is `script`.
+/// The metadata XML of the init script `name`, whose source text is `script`.
 pub fn metadata(name: &str, script: &str) -> String {
-    let header = Header::read(script);
-    let long = header
+    let info = InitInfo::read(script);
+    let long = info
         .description
         .as_deref()
         .map_or_else(|| name.to_owned(), |text| ha_xml::Escape::AsciiText.apply(text));
-    let short = header.single[SHORT]
+    let short = info.fields[SHORT_DESCRIPTION]
         .map_or_else(|| name.to_owned(), |text| ha_xml::Escape::AsciiText.apply(text));
     let mut text = format!(
         "<?xml version='1.0'?>\n<!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>\n\
@@ -57,7 +56,7 @@ pub fn metadata(name: &str, script: &str) -> String {
     }
     text.push_str("    <action name='monitor'      timeout='15' interval='15' />\n  </actions>\n");
     text.push_str("  <special tag='LSB'>\n");
-    for (name, value) in SINGLE.iter().zip(header.single).take(SHORT) {
+    for (name, value) in FIELD_NAMES.iter().zip(info.fields).take(SHORT_DESCRIPTION) {
         let value = value.map(|text| ha_xml::Escape::AsciiText.apply(text)).unwrap_or_default();
         let _ = writeln!(text, "    <{name}>{value}</{name}>");
     }
@@ -65,37 +64,37 @@ pub fn metadata(name: &str, script: &str) -> String {
     text
 }
 
-impl<'a> Header<'a> {
+impl<'a> InitInfo<'a> {
     fn read(script: &'a str) -> Self {
-        let mut header = Self::default();
-        let lines = script.split_inclusive('\n').map(cut);
-        let mut lines = lines.skip_while(|line| !is_begin(line)).peekable();
+        let mut info = Self::default();
+        let lines = script.split_inclusive('\n').map(truncate_line);
+        let mut lines = lines.skip_while(|line| !is_begin_marker(line)).peekable();
         while let Some(line) = lines.next() {
-            if is_begin(line) || header.take_single(line) {
+            if is_begin_marker(line) || info.parse_field(line) {
                 continue;
             }
             if let Some(text) = line.strip_prefix("# Description:")
-                && header.description.is_none()
+                && info.description.is_none()
             {
                 let mut text = text.to_owned();
-                // A tab or two blanks say that the description goes on.
+                // A tab or two spaces mark a continuation line.
                 while let Some(more) =
                     lines.next_if(|line| line.starts_with("#  ") || line.starts_with("#\t"))
                 {
                     text.push_str(&more[1..]);
                 }
-                header.description = Some(text);
+                info.description = Some(text);
                 continue;
             }
             if line.starts_with("### END INIT INFO") || !line.starts_with('#') {
                 break;
             }
         }
-        header
+        info
     }
 
-    fn take_single(&mut self, line: &'a str) -> bool {
-        for (name, value) in SINGLE.iter().zip(&mut self.single) {
+    fn parse_field(&mut self, line: &'a str) -> bool {
+        for (name, value) in FIELD_NAMES.iter().zip(&mut self.fields) {
             let text = line.strip_prefix("# ").and_then(|line| line.strip_prefix(name));
             if let Some(text) = text.and_then(|text| text.strip_prefix(':'))
                 && value.is_none()
@@ -108,12 +107,12 @@ impl<'a> Header<'a> {
     }
 }
 
-fn is_begin(line: &str) -> bool {
+fn is_begin_marker(line: &str) -> bool {
     line.starts_with("### BEGIN INIT INFO")
 }
 
-fn cut(line: &str) -> &str {
-    let mut end = line.len().min(LINE);
+fn truncate_line(line: &str) -> &str {
+    let mut end = line.len().min(MAX_LINE_BYTES);
     while !line.is_char_boundary(end) {
         end -= 1;
     }

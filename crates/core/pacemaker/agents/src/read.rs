@@ -1,4 +1,4 @@
-//! Reading an agent's description.
+//! Parses the output of an agent's `meta-data` action.
 
 use std::cmp::Ordering;
 
@@ -8,105 +8,93 @@ use pcmk_types::version::compare_versions;
 
 use crate::tolerant::{Recovered, recover};
 
-/// The version of the OCF standard that is known here.
+/// The latest supported version of the OCF standard.
 const OCF_VERSION: &str = "1.1";
-/// Parameters that are private where an agent does not say of any.
-const PRIVATE: [&str; 3] = ["password", "passwd", "user"];
-/// Parameters and actions beyond this many are left out.
+/// The parameters that are private if an agent marks none as private.
+const DEFAULT_PRIVATE: [&str; 3] = ["password", "passwd", "user"];
+/// Further parameters and actions are ignored.
 const MAX_ITEMS: usize = 10_000;
 
-/// By which standard an agent describes itself.
+/// The standard of the agent whose metadata is parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standard {
-    /// Open Cluster Framework: its version counts.
+    /// An OCF agent, whose `<version>` is checked and determines how it reloads.
     Ocf,
-    /// Anything else that uses the same form: fence agents, init scripts.
+    /// Any other agent with metadata in the same format, such as a fence agent or an init script.
     Other,
 }
 
-/// An agent's description.
+/// The metadata of an agent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Metadata {
-    /// The agent's name by its own account.
+    /// The name that the agent declares.
     pub name: String,
-    /// The version of the standard that it follows; empty: it does not say.
+    /// The OCF version that the agent declares, or empty if it declares none.
     pub ocf_version: String,
     /// The version of the agent itself.
     pub agent_version: String,
-    /// In one line.
     pub shortdesc: String,
-    /// In many.
     pub longdesc: String,
-    /// In the order of the description.
+    /// In document order.
     pub parameters: Vec<Parameter>,
-    /// In the order of the description; a monitor may be there several times.
+    /// In document order. `monitor` may appear several times.
     pub actions: Vec<Action>,
-    /// Whether it follows 1.1 or a later version.
+    /// Whether the agent declares OCF 1.1 or later.
     pub(crate) is_1_1: bool,
 }
 
-/// A parameter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Parameter {
-    /// Its name.
     pub name: String,
-    /// In one line.
     pub shortdesc: String,
-    /// In many.
     pub longdesc: String,
-    /// What a value is: `string`, `integer`, `boolean`, `select`, ...
+    /// The type of its value: `string`, `integer`, `boolean`, `select`, ...
     pub kind: String,
-    /// What it may be, of a `select`.
+    /// The allowed values of a `select`.
     pub options: Vec<String>,
-    /// What counts where nobody gives a value.
     pub default: Option<String>,
-    /// Whether a value must be given.
     pub required: bool,
-    /// Whether two resources may have the same value.
     pub uniqueness: Uniqueness,
-    /// Whether another value needs no restart: the agent can take it over.
+    /// Whether the agent can apply a new value with `reload-agent`, without a restart.
     pub reloadable: bool,
-    /// Whether its value is not to be seen by everybody.
+    /// Whether its value is sensitive, such as a password.
     pub private: bool,
-    /// Whether it should not be used any more.
     pub deprecated: bool,
 }
 
-/// Whether two resources may have the same value of a parameter.
+/// Whether a parameter's value must differ between the resources that use the agent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Uniqueness {
-    /// They may.
+    /// Resources may share a value.
     #[default]
     None,
-    /// They may not (OCF 1.0; such parameters could also be reloaded then).
-    Alone,
-    /// Not the same values of all parameters of the group.
+    /// The value must be unique (`unique`, OCF 1.0). Changing it also rules out a legacy reload.
+    Unique,
+    /// The combination of all values in the named `unique-group` must be unique.
     Group(String),
 }
 
-/// An action with what it is advised to be run with.
+/// An action that the agent supports, with its recommended settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Action {
-    /// Its name.
     pub name: String,
-    /// As the agent writes them, such as `20s`.
+    /// As written in the metadata, such as `20s`.
     pub timeout: Option<String>,
-    /// How often a monitor comes again.
     pub interval: Option<String>,
-    /// How long a monitor waits for the first time.
     pub start_delay: Option<String>,
-    /// `OCF_CHECK_LEVEL`
+    /// The value of `OCF_CHECK_LEVEL`.
     pub depth: Option<String>,
-    /// In which role, by the names of today.
+    /// `Master` and `Slave` are translated to `Promoted` and `Unpromoted`.
     pub role: Option<String>,
 }
 
-/// A description, and what is wrong with it all the same.
+/// Usable metadata, with the problems that were found in it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Read=ParsedMetadata"]
 pub struct Read {
-    /// The description, as far as it can be used.
     pub metadata: Metadata,
-    /// Each a sentence for the log.
+    /// Log messages about problems that do not prevent the use of the metadata.
+    #[deprecated = "later:complaints=warnings"]
     pub complaints: Vec<String>,
 }
 
@@ -130,49 +118,49 @@ impl std::fmt::Display for Broken {
 impl std::error::Error for Broken {}
 
 impl Metadata {
-    /// Reads what an agent has printed.
+    /// Parses the output of an agent's `meta-data` action.
     ///
     /// # Errors
     /// The text contains no `resource-agent` element, or is too large.
+    #[deprecated = "later:read=parse"]
     pub fn read(standard: Standard, text: &str) -> Result<Read, Broken> {
         let Recovered { document, repair } = recover(text.as_bytes())?;
         let root = document.root();
         if !root.is("resource-agent") {
             return Err(Broken::wrong_root(root.name()));
         }
-        let mut read = Read::default();
-        read.complaints.extend(repair.map(|what| format!("Metadata was repaired: {what}")));
-        read.head(standard, root);
-        read.parameters(root);
-        read.actions(root);
-        Ok(read)
+        let mut parsed = Read::default();
+        parsed.complaints.extend(repair.map(|what| format!("Metadata was repaired: {what}")));
+        parsed.parse_header(standard, root);
+        parsed.parse_parameters(root);
+        parsed.parse_actions(root);
+        Ok(parsed)
     }
 
-    /// The parameter with a name.
     pub fn parameter(&self, name: &str) -> Option<&Parameter> {
         self.parameters.iter().find(|parameter| parameter.name == name)
     }
 
-    /// The first action with a name.
+    /// The first action with this name.
     pub fn action(&self, name: &str) -> Option<&Action> {
         self.actions.iter().find(|action| action.name == name)
     }
 
-    /// Whether the agent takes over other values of reloadable parameters by
-    /// `reload-agent`, which came with version 1.1.
+    /// Whether the agent can apply changes of reloadable parameters with `reload-agent`, which OCF
+    /// 1.1 introduced.
     pub fn supports_reload_agent(&self) -> bool {
         self.is_1_1 && self.action("reload-agent").is_some()
     }
 
-    /// Whether it does so by `reload`, as agents before 1.1 did. Since then that
-    /// action is the service's.
+    /// Whether the agent applies parameter changes with `reload`, as agents before OCF 1.1 do. From
+    /// 1.1 on, that action reloads the service's own configuration.
     pub fn supports_legacy_reload(&self) -> bool {
         let is_reload = |action: &Action| action.name.eq_ignore_ascii_case("reload");
         !self.is_1_1 && self.actions.iter().any(is_reload)
     }
 
-    /// Parameters that another value of restarts the resource, although it may
-    /// be reloaded: of agents before 1.1 those that are unique.
+    /// Whether changing this parameter needs a restart although the agent supports reloads. That
+    /// applies to parameters that are not reloadable, or before OCF 1.1 to unique ones.
     pub fn restarts_for(&self, parameter: &Parameter) -> bool {
         if self.supports_reload_agent() {
             return !parameter.reloadable;
@@ -182,15 +170,15 @@ impl Metadata {
 }
 
 impl Read {
-    fn head(&mut self, standard: Standard, root: NodeRef<'_>) {
+    fn parse_header(&mut self, standard: Standard, root: NodeRef<'_>) {
         let metadata = &mut self.metadata;
         metadata.name = owned(root.attr("name"));
         metadata.agent_version = owned(root.attr("version"));
-        metadata.shortdesc = described(root, "shortdesc");
+        metadata.shortdesc = description(root, "shortdesc");
         if metadata.shortdesc.is_empty() {
             metadata.shortdesc = owned(root.attr("shortdesc"));
         }
-        metadata.longdesc = described(root, "longdesc");
+        metadata.longdesc = description(root, "longdesc");
         if standard == Standard::Other {
             return;
         }
@@ -208,10 +196,10 @@ impl Read {
         }
     }
 
-    fn parameters(&mut self, root: NodeRef<'_>) {
+    fn parse_parameters(&mut self, root: NodeRef<'_>) {
         let Some(list) = root.child("parameters") else { return };
         for element in list.elements().filter(|child| child.is("parameter")).take(MAX_ITEMS) {
-            match parameter(element) {
+            match parse_parameter(element) {
                 Some(parameter) => self.metadata.parameters.push(parameter),
                 None => self.complaints.push("Ignoring a parameter without a name".into()),
             }
@@ -219,15 +207,15 @@ impl Read {
         let parameters = &mut self.metadata.parameters;
         if !parameters.iter().any(|parameter| parameter.private) {
             for parameter in parameters {
-                parameter.private = PRIVATE.contains(&parameter.name.as_str());
+                parameter.private = DEFAULT_PRIVATE.contains(&parameter.name.as_str());
             }
         }
     }
 
-    fn actions(&mut self, root: NodeRef<'_>) {
+    fn parse_actions(&mut self, root: NodeRef<'_>) {
         let Some(list) = root.child("actions") else { return };
         for element in list.elements().filter(|child| child.is("action")).take(MAX_ITEMS) {
-            match action(element) {
+            match parse_action(element) {
                 Some(action) => self.metadata.actions.push(action),
                 None => self.complaints.push("Ignoring an action without a name".into()),
             }
@@ -241,7 +229,7 @@ impl Read {
     }
 }
 
-fn parameter(element: NodeRef<'_>) -> Option<Parameter> {
+fn parse_parameter(element: NodeRef<'_>) -> Option<Parameter> {
     let name = element.attr("name").filter(|name| !name.is_empty())?;
     let content = element.child("content");
     let options = content.into_iter().flat_map(|content| content.elements().collect::<Vec<_>>());
@@ -249,13 +237,13 @@ fn parameter(element: NodeRef<'_>) -> Option<Parameter> {
     let group = element.attr("unique-group").filter(|group| !group.is_empty());
     let uniqueness = match group {
         Some(group) => Uniqueness::Group(group.to_owned()),
-        None if is_true(element.attr("unique")) => Uniqueness::Alone,
+        None if is_true(element.attr("unique")) => Uniqueness::Unique,
         None => Uniqueness::None,
     };
     Some(Parameter {
         name: name.to_owned(),
-        shortdesc: described(element, "shortdesc"),
-        longdesc: described(element, "longdesc"),
+        shortdesc: description(element, "shortdesc"),
+        longdesc: description(element, "longdesc"),
         kind: owned(content.and_then(|content| content.attr("type"))),
         options: options.map(str::to_owned).collect(),
         default: content.and_then(|content| content.attr("default")).map(str::to_owned),
@@ -267,7 +255,7 @@ fn parameter(element: NodeRef<'_>) -> Option<Parameter> {
     })
 }
 
-fn action(element: NodeRef<'_>) -> Option<Action> {
+fn parse_action(element: NodeRef<'_>) -> Option<Action> {
     let name = element.attr("name").filter(|name| !name.is_empty())?;
     let text = |name: &str| element.attr(name).map(str::to_owned);
     let role = element.attr("role").map(|role| match role {
@@ -289,9 +277,8 @@ fn owned(text: Option<&str>) -> String {
     text.unwrap_or_default().to_owned()
 }
 
-/// The text of a child, without blanks around it; the English one where there are
-/// several.
-fn described(element: NodeRef<'_>, name: &str) -> String {
+/// The trimmed text of a child element. If there are several languages, English is preferred.
+fn description(element: NodeRef<'_>, name: &str) -> String {
     let all: Vec<NodeRef<'_>> = element.elements().filter(|child| child.is(name)).collect();
     let english = all.iter().find(|child| child.attr("lang").is_some_and(|l| l.starts_with("en")));
     let chosen = english.or(all.first());
@@ -337,8 +324,8 @@ mod tests {
         assert_eq!(mode.uniqueness, Uniqueness::Group("g".into()));
         let key = metadata.parameter("key").expect("there");
         assert!(key.private && key.deprecated);
-        assert_eq!((key.uniqueness.clone(), key.default.clone()), (Uniqueness::Alone, None));
-        // The agent says itself which are private.
+        assert_eq!((key.uniqueness.clone(), key.default.clone()), (Uniqueness::Unique, None));
+        // The agent marks another parameter as private, so the default does not apply.
         assert!(!metadata.parameter("passwd").expect("there").private);
         let monitor = metadata.action("monitor").expect("there");
         assert_eq!(monitor.role.as_deref(), Some("Promoted"));

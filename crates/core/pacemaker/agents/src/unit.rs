@@ -1,11 +1,11 @@
-//! Units of systemd, in the form in which agents describe themselves: a unit has no
-//! parameters, and its actions are the same for all.
+//! Generates agent metadata for a systemd unit. Units have no parameters, and all have the same
+//! actions.
 //!
-//! Source: what Debian's `crm_resource --show-metadata systemd:NAME` 2.1.5 prints.
+//! Source: the output of `crm_resource --show-metadata systemd:NAME` in Debian's Pacemaker 2.1.5.
 
 use std::fmt::Write as _;
 
-/// Actions of every unit with their times in seconds, and how often one recurs.
+/// The name, timeout and interval of each action, in seconds.
 const ACTIONS: [(&str, u32, Option<u32>); 5] = [
     ("start", 100, None),
     ("stop", 100, None),
@@ -14,23 +14,23 @@ const ACTIONS: [(&str, u32, Option<u32>); 5] = [
     ("meta-data", 5, None),
 ];
 
-/// The description of the unit `name`, of which systemd says `about`.
-pub fn metadata(name: &str, about: &str) -> String {
+/// The metadata XML of the unit `name`, whose `Description` property is `description`.
+pub fn metadata(name: &str, description: &str) -> String {
     let mut text = format!(
         "<?xml version=\"1.0\"?>\n<!DOCTYPE resource-agent SYSTEM \"ra-api-1.dtd\">\n\
          <resource-agent name=\"{name}\" version=\"0.1\">\n  <version>1.1</version>\n  \
          <longdesc lang=\"en\">\n    {}\n  </longdesc>\n  \
          <shortdesc lang=\"en\">systemd unit file for {name}</shortdesc>\n  \
          <parameters/>\n  <actions>\n",
-        ha_xml::Escape::AnyQuoted.apply(about)
+        ha_xml::Escape::AnyQuoted.apply(description)
     );
     for (action, timeout_s, interval_s) in ACTIONS {
         let (action, timeout) = (format!("\"{action}\""), format!("\"{timeout_s}\""));
         let _ = match interval_s {
-            Some(every) => {
+            Some(interval_s) => {
                 writeln!(
                     text,
-                    "    <action name={action:<11} timeout={timeout} interval=\"{every}\"/>"
+                    "    <action name={action:<11} timeout={timeout} interval=\"{interval_s}\"/>"
                 )
             }
             None => writeln!(text, "    <action name={action:<11} timeout={timeout:<5} />"),

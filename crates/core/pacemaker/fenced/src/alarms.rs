@@ -1,31 +1,31 @@
-//! Deadlines by what they are for.
+//! A set of one-shot timers, each identified by a key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::Mono;
 
-/// One deadline for each of any number of things.
+/// Holds at most one deadline for each key. Timers with equal deadlines expire in key order.
 #[derive(Clone, Debug)]
-pub(crate) struct Alarms<K> {
+pub(crate) struct Timers<K> {
     by_time: BTreeSet<(Mono, K)>,
     by_key: BTreeMap<K, Mono>,
 }
 
-impl<K> Default for Alarms<K> {
+impl<K> Default for Timers<K> {
     fn default() -> Self {
         Self { by_time: BTreeSet::new(), by_key: BTreeMap::new() }
     }
 }
 
-impl<K: Ord + Clone> Alarms<K> {
-    /// Sets a deadline, in place of one that there is.
+impl<K: Ord + Clone> Timers<K> {
+    /// Starts the timer for `key`, replacing its earlier deadline if it has one.
     pub(crate) fn arm(&mut self, key: K, at: Mono) {
         self.disarm(&key);
         self.by_key.insert(key.clone(), at);
         self.by_time.insert((at, key));
     }
 
-    /// Takes a deadline away; says whether there was one.
+    /// Cancels a timer. Returns whether it was armed.
     pub(crate) fn disarm(&mut self, key: &K) -> bool {
         match self.by_key.remove(key) {
             Some(at) => self.by_time.remove(&(at, key.clone())),
@@ -33,17 +33,15 @@ impl<K: Ord + Clone> Alarms<K> {
         }
     }
 
-    /// Whether there is a deadline.
     pub(crate) fn is_armed(&self, key: &K) -> bool {
         self.by_key.contains_key(key)
     }
 
-    /// The earliest.
-    pub(crate) fn next(&self) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.by_time.first().map(|(at, _)| *at)
     }
 
-    /// Takes the earliest that has passed.
+    /// Removes the earliest timer that has expired, and returns its key.
     pub(crate) fn pop_due(&mut self, now: Mono) -> Option<K> {
         let (at, key) = self.by_time.first().cloned().filter(|(at, _)| *at <= now)?;
         self.by_time.remove(&(at, key.clone()));
@@ -58,12 +56,12 @@ mod tests {
 
     #[test]
     fn one_deadline_for_each_the_earliest_first() {
-        let mut alarms = Alarms::default();
-        alarms.arm('a', Mono(5));
-        alarms.arm('b', Mono(3));
-        alarms.arm('a', Mono(9));
-        assert_eq!((alarms.next(), alarms.pop_due(Mono(2))), (Some(Mono(3)), None));
-        assert_eq!((alarms.pop_due(Mono(9)), alarms.pop_due(Mono(9))), (Some('b'), Some('a')));
-        assert!(!alarms.disarm(&'a') && !alarms.is_armed(&'a') && alarms.next().is_none());
+        let mut timers = Timers::default();
+        timers.arm('a', Mono(5));
+        timers.arm('b', Mono(3));
+        timers.arm('a', Mono(9));
+        assert_eq!((timers.next_deadline(), timers.pop_due(Mono(2))), (Some(Mono(3)), None));
+        assert_eq!((timers.pop_due(Mono(9)), timers.pop_due(Mono(9))), (Some('b'), Some('a')));
+        assert!(!timers.disarm(&'a') && !timers.is_armed(&'a') && timers.next_deadline().is_none());
     }
 }

@@ -1,4 +1,4 @@
-//! What the fencer is built from, and its encoding for recordings.
+//! The fencer's startup configuration, and its encoding for flight recordings.
 
 use messaging::ipc::Codec;
 use sansio::edge::Reset;
@@ -6,22 +6,22 @@ use sansio::setup::{self, SetupError};
 
 use crate::engine::{Matches, Settings};
 
-/// What a daemon is made from.
+/// Everything that the process supplies to create a [`Fencer`](crate::Fencer).
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The conversation with the membership daemon; none: alone on this machine.
+    /// The connection to Corosync, or `None` in stand-alone mode.
     pub cluster: Option<messaging::cpg::Config>,
-    /// Whether the CIB says which devices there are.
+    /// Whether devices and topology are read from the CIB. If not, only clients register them.
     pub with_cib: bool,
-    /// How texts travel on local connections.
+    /// The framing of IPC messages.
     pub codec: Codec,
-    /// The cluster's own user.
+    /// The user ID of `hacluster`, whose clients are privileged like root's.
     pub cluster_uid: Option<u32>,
-    /// The engine's settings; its own name is found out.
+    /// The fencer fills in the node name and the stand-alone flag when it creates the engine.
     pub settings: Settings,
-    /// How this machine is ended when it must fence itself.
+    /// How this node resets itself when it is the target of watchdog fencing (`PCMK_panic_action`).
     pub reset: Reset,
-    /// Whether the disks are synced before that.
+    /// Whether the file systems are synced before that reset.
     pub flush: bool,
 }
 

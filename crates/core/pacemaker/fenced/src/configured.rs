@@ -1,5 +1,7 @@
-//! What the configuration says to the fencer: found out beside the loop, by the
-//! scheduler's own rules.
+//! Reads the fencing configuration from the CIB.
+//!
+//! The scheduler's own rules determine which devices the local node may use (FENCE-10). That can be
+//! slow for a large CIB, so it runs as a job outside the event loop.
 
 use agents::fence::Definition;
 use ha_xml::{Document, NodeRef};
@@ -13,14 +15,15 @@ use scheduler::Plan;
 
 use crate::engine::{Level, Nodes, WATCHDOG};
 
-/// A CIB to be read.
+/// The job that extracts one node's [`FencingConfig`] from a snapshot of the CIB.
 #[derive(Clone, Debug)]
+#[deprecated = "later:Reading=ReadConfigJob"]
 pub struct Reading {
-    /// The CIB.
     pub cib: Document,
     /// The matcher for `rsc-pattern` in location constraints.
     pub patterns: Option<&'static dyn sched_model::Patterns>,
-    /// This node's name.
+    /// The node for which location constraints and device parameters are evaluated.
+    #[deprecated = "later:own=node_name"]
     pub own: String,
     /// Seconds since the epoch.
     pub now: i64,
@@ -32,25 +35,25 @@ pub struct Reading {
 
 impl PartialEq for Reading {
     fn eq(&self, other: &Self) -> bool {
-        let plain =
+        let comparable =
             |this: &Self| (this.own.clone(), this.now, this.utc_offset_s, this.sbd_timeout_ms);
-        plain(self) == plain(other) && self.cib.same_as(&other.cib)
+        comparable(self) == comparable(other) && self.cib.same_as(&other.cib)
     }
 }
 
-/// What it says.
+/// The part of the CIB that the fencer of one node needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Configured=FencingConfig"]
 pub struct Configured {
-    /// Devices that this node may use.
+    /// The fence devices that this node may use.
     pub devices: Vec<Definition>,
-    /// The fencing topology.
+    /// The levels of the fencing topology, including invalid ones.
     pub levels: Vec<Level>,
-    /// `stonith-watchdog-timeout` in milliseconds; 0: nodes do not end themselves.
+    /// `stonith-watchdog-timeout` in milliseconds, or 0 if watchdog fencing is disabled.
     pub watchdog_ms: u64,
-    /// Names and attributes of nodes.
     pub nodes: Nodes,
-    /// Devices that this node must not use, and why.
-    pub refused: Vec<String>,
+    /// A log line for each device that this node must not use, with the reason.
+    pub ignored_devices: Vec<String>,
     /// The feature set whose defaults apply to devices.
     pub feature_set: FeatureSet,
 }
@@ -66,9 +69,9 @@ impl Job for Reading {
         let Self { now, utc_offset_s, patterns, .. } = *self;
         let view = View { now, utc_offset_s, patterns, without_status: true, ..View::default() };
         let cluster =
-            Cluster::unpack_at(&self.with_own_node(), view).map_err(|why| why.to_string())?;
+            Cluster::unpack_at(&self.cib_with_local_node(), view).map_err(|why| why.to_string())?;
         let mut cluster = Plan::by_location(cluster).into_cluster();
-        let mut configured = Configured {
+        let mut config = Configured {
             levels: levels(self.cib.root()),
             watchdog_ms: self.watchdog_ms(&cluster),
             nodes: nodes(self.cib.root()),
@@ -76,25 +79,26 @@ impl Job for Reading {
             ..Configured::default()
         };
         for rsc in cluster.top.clone() {
-            self.read(&mut cluster, rsc, &mut configured);
+            self.collect_devices(&mut cluster, rsc, &mut config);
         }
-        Ok(configured)
+        Ok(config)
     }
 }
 
 impl Reading {
     /// The CIB with an entry for this node. Only a DC adds that entry, and a new node must be able
     /// to fence before there is one.
-    fn with_own_node(&self) -> Document {
+    fn cib_with_local_node(&self) -> Document {
         let mut cib = self.cib.snapshot();
-        let is_own = |node: NodeRef<'_>| {
+        let is_local = |node: NodeRef<'_>| {
             node.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(&self.own))
         };
         let nodes = cib.root().child("configuration").and_then(|node| node.child("nodes"));
-        let nodes = nodes.filter(|nodes| !nodes.elements().any(is_own)).map(NodeRef::id);
+        let nodes = nodes.filter(|nodes| !nodes.elements().any(is_local)).map(NodeRef::id);
         if let Some(node) = nodes.and_then(|nodes| cib.add_element(nodes, "node").ok()) {
             for name in ["id", "uname"] {
-                // If the name is refused, the node is unknown and uses no device.
+                // If the name is not a valid attribute value, the node stays unknown and uses no
+                // device.
                 let _ = cib.set_attr(node, name, &self.own);
             }
         }
@@ -110,8 +114,9 @@ impl Reading {
         u64::from(wait_ms) * if wait_ms == sbd_ms { 2 } else { 1 }
     }
 
-    /// A resource, or what is in it; of a clone one instance says all.
-    fn read(&self, cluster: &mut Cluster, rsc: RscIdx, into: &mut Configured) {
+    /// Adds the fence devices in `rsc` and its descendants to `config`. All instances of a clone
+    /// have the same definition, so only the first is read.
+    fn collect_devices(&self, cluster: &mut Cluster, rsc: RscIdx, config: &mut Configured) {
         let children = cluster[rsc].children.clone();
         if !children.is_empty() {
             let is_clone = cluster[rsc].kind() == sched_model::Kind::Clone;
@@ -119,26 +124,32 @@ impl Reading {
             return children
                 .into_iter()
                 .take(count)
-                .for_each(|child| self.read(cluster, child, into));
+                .for_each(|child| self.collect_devices(cluster, child, config));
         }
         if !cluster[rsc].is(RscFlags::FENCE_DEVICE) {
             return;
         }
         let id = cluster[rsc].history_name.clone().unwrap_or_else(|| cluster[rsc].id.clone());
-        match self.why_not(cluster, rsc, into.watchdog_ms) {
-            Some(why) => into.refused.push(format!("Ignoring fencing device {id} because {why}")),
+        match self.reason_to_ignore(cluster, rsc, config.watchdog_ms) {
+            Some(why) => {
+                config.ignored_devices.push(format!("Ignoring fencing device {id} because {why}"))
+            }
             None => {
                 let node = cluster.node_named(&self.own);
                 let params = cluster.params(rsc, node);
-                let own = |(name, value): (&std::sync::Arc<str>, &std::sync::Arc<str>)| {
+                let to_strings = |(name, value): (&std::sync::Arc<str>, &std::sync::Arc<str>)| {
                     (name.to_string(), value.to_string())
                 };
-                into.devices.push(Definition {
+                config.devices.push(Definition {
                     id: id.to_string(),
                     agent: cluster[rsc].def.attr("type").unwrap_or_default().to_owned(),
                     namespace: None,
                     // The scheduler omits the same names from the device's start.
-                    params: params.iter().map(own).filter(|p| is_parameter_name(&p.0)).collect(),
+                    params: params
+                        .iter()
+                        .map(to_strings)
+                        .filter(|p| is_parameter_name(&p.0))
+                        .collect(),
                     unfences: cluster[rsc]
                         .meta("provides")
                         .is_some_and(|what| what.eq_ignore_ascii_case("unfencing")),
@@ -147,8 +158,8 @@ impl Reading {
         }
     }
 
-    /// Why this node must not use a device.
-    fn why_not(&self, cluster: &Cluster, rsc: RscIdx, watchdog_ms: u64) -> Option<String> {
+    /// The reason why this node must not use a device, or `None` if it may.
+    fn reason_to_ignore(&self, cluster: &Cluster, rsc: RscIdx, watchdog_ms: u64) -> Option<String> {
         if cluster.is_disabled(rsc) {
             return Some("it is disabled".into());
         }
@@ -161,19 +172,19 @@ impl Reading {
             let node = cluster.node_named(&self.own)?;
             cluster[rsc].allowed.get(node).map(|entry| entry.score)
         };
-        let Some(own) = score(rsc) else {
+        let Some(local_score) = score(rsc) else {
             return Some("local node is not allowed to run it".into());
         };
-        if own < 0 {
-            let own = readable_score(own);
-            return Some(format!("local node has preference {own} for it"));
+        if local_score < 0 {
+            let local_score = readable_score(local_score);
+            return Some(format!("local node has preference {local_score} for it"));
         }
         let group = cluster[rsc]
             .parent
             .filter(|parent| cluster[*parent].kind() == sched_model::Kind::Group);
-        let of_group = group.and_then(score).filter(|score| *score < 0)?;
-        let of_group = readable_score(of_group);
-        Some(format!("local node has preference {of_group} for its group"))
+        let group_score = group.and_then(score).filter(|score| *score < 0)?;
+        let group_score = readable_score(group_score);
+        Some(format!("local node has preference {group_score} for its group"))
     }
 }
 

@@ -325,7 +325,7 @@ impl Fencer {
             sbd_timeout_ms: self.config.settings.sbd_timeout_ms,
         };
         if let Some(id) = self.job.start(0) {
-            engine.reading();
+            engine.begin_config_read();
             self.out.push(Output::Job { id, job: reading });
         }
     }
@@ -336,9 +336,9 @@ impl Fencer {
         }
         let configured = match outcome {
             Ok(configured) => {
-                if configured.refused != self.refused {
-                    self.refused.clone_from(&configured.refused);
-                    for why in configured.refused.clone() {
+                if configured.ignored_devices != self.refused {
+                    self.refused.clone_from(&configured.ignored_devices);
+                    for why in configured.ignored_devices.clone() {
                         self.log(Level::Info, why);
                     }
                 }

@@ -1,4 +1,4 @@
-//! Decides from the configuration whether Corosync may exclude a lost node early.
+//! Decides from the CIB whether Corosync may use fast failover, which excludes a lost node early.
 
 use ha_xml::NodeRef;
 use pcmk_types::boolean::is_true;
@@ -6,7 +6,10 @@ use pcmk_types::interval::stonith_watchdog_ms;
 use sansio::mutant;
 
 /// [FAST-4] Describes a setting with which a resource could be recovered without confirmed power or
-/// storage fencing. Rules and precedence are ignored, because a rule can begin to apply at any time.
+/// storage fencing, if the CIB has one.
+///
+/// A node that was excluded early may not have noticed it yet, so only confirmed fencing makes
+/// recovery safe. Rules and precedence are ignored, because a rule can begin to apply at any time.
 pub(crate) fn unfenced_recovery(cib: NodeRef<'_>) -> Option<String> {
     let configuration = cib.child("configuration").filter(|_| !mutant::active("FAST-4/remove"))?;
     configuration.descendants().filter(|node| node.is_element()).find_map(|element| {

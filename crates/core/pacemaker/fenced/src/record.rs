@@ -1,9 +1,9 @@
-//! What the flight recorder keeps: all inputs, without the parameters of devices and resources.
+//! Flight recording of the fencer's inputs, without the parameters of devices and resources.
 //!
-//! Passwords of fence devices stand in the CIB, and so in most of what comes in. Which
-//! parameters are secrets nobody can know: all of them are replaced by numbers, but for those
-//! that the fencer itself reads. A replay therefore does not compare the parameters that
-//! agents receive, or the replies that list them.
+//! The passwords of fence devices are set in the CIB, so they appear in many inputs. The fencer
+//! cannot know which parameters are secret, so it replaces all values by numbers, except those that
+//! it interprets itself. A replay therefore does not compare the parameters that agents receive, or
+//! the replies that list them.
 
 use agents::fence::Definition;
 use ha_xml::{Document, Form, NodeId, NodeRef};
@@ -17,9 +17,9 @@ use super::Fencer;
 use crate::configured::{Configured, Reading};
 use crate::engine::{Level, Nodes, Whom};
 
-/// No recorded field is longer; a longer one is a damaged file.
-const MOST: usize = 1 << 30;
-/// Frames are written down as if every connection had room for them.
+/// The longest text in a recording. A longer one indicates a damaged file.
+const MAX_TEXT_BYTES: usize = 1 << 30;
+/// Re-encodes redacted frames without a size limit.
 const CODEC: Codec = Codec { buffer: u32::MAX as usize };
 
 type Outcome = Result<Configured, String>;
@@ -27,20 +27,22 @@ type Outcome = Result<Configured, String>;
 impl Recorded for Fencer {
     fn redact(input: &<Self as Core>::Input, secrets: &mut Secrets) -> Record {
         match input {
-            Input::Frame { conn, frame } => match clean(frame, secrets) {
-                Ok(frame) => edge::record(&Input::<Outcome>::Frame { conn: *conn, frame }, write),
+            Input::Frame { conn, frame } => match redact_frame(frame, secrets) {
+                Ok(frame) => {
+                    edge::record(&Input::<Outcome>::Frame { conn: *conn, frame }, encode_outcome)
+                }
                 Err(elided) => Record { kind: "frame", body: Vec::new(), elided: Some(elided) },
             },
             Input::JobDone { id, outcome } => {
                 let mut outcome = outcome.clone();
-                for device in outcome.iter_mut().flat_map(|configured| &mut configured.devices) {
+                for device in outcome.iter_mut().flat_map(|config| &mut config.devices) {
                     for (name, value) in &mut device.params {
-                        *value = hidden(name, value, secrets).unwrap_or_else(|| value.clone());
+                        *value = placeholder(name, value, secrets).unwrap_or_else(|| value.clone());
                     }
                 }
-                edge::record(&Input::JobDone { id: *id, outcome }, write)
+                edge::record(&Input::JobDone { id: *id, outcome }, encode_outcome)
             }
-            other => edge::record(other, write),
+            other => edge::record(other, encode_outcome),
         }
     }
 
@@ -52,11 +54,11 @@ impl Recorded for Fencer {
         if elided.is_some() {
             return Err(RecordError::Elided);
         }
-        edge::restore(kind, body, |bytes| Ok(read(bytes)?))
+        edge::restore(kind, body, |bytes| Ok(decode_outcome(bytes)?))
     }
 
-    /// Leaves out what has placeholders in a replay. A digest of a password would also let a
-    /// reader of the recording guess it.
+    /// Omits the parts of an output that contain placeholders in a replay. A digest of a password
+    /// would also let a reader of the recording guess it.
     fn summarize(&self, output: &Self::Output) -> Option<String> {
         match output {
             Output::Job { id, job } => {
@@ -76,14 +78,14 @@ impl Recorded for Fencer {
     }
 }
 
-/// A parameter's value as it is written down, if it may be a secret.
-fn hidden(name: &str, value: &str, secrets: &mut Secrets) -> Option<String> {
+/// The placeholder for a parameter's value, or `None` if the value is recorded unchanged.
+fn placeholder(name: &str, value: &str, secrets: &mut Secrets) -> Option<String> {
     // The fencer's decisions depend on the marker of a stashed secret.
     let is_kept = is_public(name) || value == agents::standard::SECRET;
     (!is_kept).then(|| format!("secret-{}", secrets.number(value.as_bytes())))
 }
 
-/// Whether the fencer itself reads or sets a parameter, which then is no secret.
+/// Whether the fencer itself reads or sets a parameter, which therefore is not a secret.
 fn is_public(name: &str) -> bool {
     ["pcmk_", "CRM_meta_"].iter().any(|prefix| name.starts_with(prefix))
         || matches!(name, "action" | "crm_feature_set" | "nodeid" | "nodename")
@@ -108,22 +110,22 @@ fn is_from_corosync(frame: &Frame) -> bool {
     frame.channel != edge::Channel::Request && frame.body.get(VERSION_AT) == Some(&0)
 }
 
-/// A message without secrets; what is no message of Pacemaker's (those of the membership daemon)
-/// stays as it is, and what should be one and cannot be read is left out.
-fn clean(frame: &Frame, secrets: &mut Secrets) -> Result<Frame, Elided> {
+/// Replaces the possible secrets in a Pacemaker message. A frame from Corosync is returned
+/// unchanged. A Pacemaker message that cannot be parsed is omitted, because it may contain secrets.
+fn redact_frame(frame: &Frame, secrets: &mut Secrets) -> Result<Frame, Elided> {
     let Ok(text) = CODEC.read(frame) else { return Ok(frame.clone()) };
-    // Not its hash: a short one could be guessed.
-    let left_out = Elided { len: frame.body.len() as u64, hash: 0 };
+    // The hash is omitted too, because a short password could be guessed from it.
+    let elided = Elided { len: frame.body.len() as u64, hash: 0 };
     let Ok(mut doc) = Document::parse(&text.text) else {
-        return if is_from_corosync(frame) { Ok(frame.clone()) } else { Err(left_out) };
+        return if is_from_corosync(frame) { Ok(frame.clone()) } else { Err(elided) };
     };
     let mut found = Vec::new();
-    find(doc.root(), false, secrets, &mut found);
+    find_secrets(doc.root(), false, secrets, &mut found);
     if found.is_empty() {
         return Ok(frame.clone());
     }
     for (node, name, value) in found {
-        doc.set_attr(node, &name, &value).map_err(|_| left_out)?;
+        doc.set_attr(node, &name, &value).map_err(|_| elided)?;
     }
     let text = (doc.to_text(Form::UNFORMATTED), text.flags);
     let (text, flags) = (text.0.as_bytes(), text.1);
@@ -132,42 +134,42 @@ fn clean(frame: &Frame, secrets: &mut Secrets) -> Result<Frame, Elided> {
         edge::Channel::Response => CODEC.response(frame.id, flags, text),
         edge::Channel::Event => CODEC.event(frame.id, flags, text),
     };
-    clean.map(|clean| Frame { error: frame.error, ..clean }).map_err(|_| left_out)
+    clean.map(|clean| Frame { error: frame.error, ..clean }).map_err(|_| elided)
 }
 
-/// Finds what may be a secret: parameters in the CIB's resources, whole or in a patch, and those
-/// that come with a device.
-fn find(
+/// Collects the element, attribute name and placeholder of each possible secret: resource
+/// parameters in a CIB or a patch, and the parameters in a device registration.
+fn find_secrets(
     node: NodeRef<'_>,
     in_resources: bool,
     secrets: &mut Secrets,
     found: &mut Vec<(NodeId, String, String)>,
 ) {
     let path = node.attr("path").unwrap_or_default();
-    let here = in_resources || node.is("resources") || path.contains("/resources");
+    let is_in_resources = in_resources || node.is("resources") || path.contains("/resources");
     let name = node.attr("name").unwrap_or_default();
     for attr in node.attrs() {
         let parameter = match (node.name(), attr.name) {
-            ("nvpair", "value") if here => name,
-            // Of a parameter whose name did not change, the patch does not say it.
-            ("change-attr", "value") if here => "",
+            ("nvpair", "value") if is_in_resources => name,
+            // The patch does not name the parameter whose value it changes.
+            ("change-attr", "value") if is_in_resources => "",
             ("param", "value") => name,
             ("attributes", parameter) => parameter,
             _ => continue,
         };
-        if let Some(value) = hidden(parameter, attr.value, secrets) {
+        if let Some(value) = placeholder(parameter, attr.value, secrets) {
             found.push((node.id(), attr.name.to_owned(), value));
         }
     }
     for child in node.elements() {
-        find(child, here, secrets, found);
+        find_secrets(child, is_in_resources, secrets, found);
     }
 }
 
-fn write(outcome: &Outcome) -> Vec<u8> {
+fn encode_outcome(outcome: &Outcome) -> Vec<u8> {
     let mut w = Writer::new();
     match outcome {
-        Ok(configured) => write_configured(w.u8(1), configured),
+        Ok(config) => write_config(w.u8(1), config),
         Err(why) => {
             w.u8(0).text(why);
         }
@@ -175,45 +177,46 @@ fn write(outcome: &Outcome) -> Vec<u8> {
     w.finish()
 }
 
-fn read(bytes: &[u8]) -> Result<Outcome, Malformed> {
+fn decode_outcome(bytes: &[u8]) -> Result<Outcome, Malformed> {
     let mut r = Reader::new(bytes);
     match r.u8("a result flag")? {
-        0 => Ok(Err(r.text(MOST, "a reason")?.to_owned())),
-        _ => read_configured(&mut r).map(Ok),
+        0 => Ok(Err(r.text(MAX_TEXT_BYTES, "a reason")?.to_owned())),
+        _ => read_config(&mut r).map(Ok),
     }
 }
 
-fn count(w: &mut Writer, len: usize) {
+fn write_count(w: &mut Writer, len: usize) {
     w.u32(u32::try_from(len).unwrap_or(u32::MAX));
 }
 
 fn texts<'a>(w: &mut Writer, texts: impl ExactSizeIterator<Item = &'a String>) {
-    count(w, texts.len());
+    write_count(w, texts.len());
     texts.for_each(|text| {
         w.text(text);
     });
 }
 
 fn pairs<'a>(w: &mut Writer, pairs: impl ExactSizeIterator<Item = (&'a String, &'a String)>) {
-    count(w, pairs.len());
+    write_count(w, pairs.len());
     pairs.for_each(|(name, value)| {
         w.text(name).text(value);
     });
 }
 
-fn some(w: &mut Writer, text: Option<&String>) {
+fn write_optional(w: &mut Writer, text: Option<&String>) {
     texts(w, text.into_iter());
 }
 
-fn write_configured(w: &mut Writer, configured: &Configured) {
-    let Configured { devices, levels, watchdog_ms, nodes, refused, feature_set } = configured;
-    count(w, devices.len());
+fn write_config(w: &mut Writer, config: &Configured) {
+    let Configured { devices, levels, watchdog_ms, nodes, ignored_devices: refused, feature_set } =
+        config;
+    write_count(w, devices.len());
     for device in devices {
         w.text(&device.id).text(&device.agent).u8(device.unfences.into());
-        some(w, device.namespace.as_ref());
+        write_optional(w, device.namespace.as_ref());
         pairs(w, device.params.iter());
     }
-    count(w, levels.len());
+    write_count(w, levels.len());
     for level in levels {
         let whom: &[&String] = match &level.whom {
             None => &[],
@@ -223,15 +226,15 @@ fn write_configured(w: &mut Writer, configured: &Configured) {
         };
         texts(w, whom.iter().copied());
         w.i32(level.index);
-        some(w, level.id.as_ref());
+        write_optional(w, level.id.as_ref());
         texts(w, level.devices.iter());
     }
     w.u64(*watchdog_ms);
-    count(w, nodes.names.len());
+    write_count(w, nodes.names.len());
     for (number, name) in &nodes.names {
         w.u32(*number).text(name);
     }
-    count(w, nodes.attributes.len());
+    write_count(w, nodes.attributes.len());
     for (name, attributes) in &nodes.attributes {
         w.text(name);
         pairs(w, attributes.iter().map(|(name, value)| (name, value)));
@@ -243,52 +246,52 @@ fn write_configured(w: &mut Writer, configured: &Configured) {
 }
 
 fn text(r: &mut Reader<'_>) -> Result<String, Malformed> {
-    r.text(MOST, "a text").map(str::to_owned)
+    r.text(MAX_TEXT_BYTES, "a text").map(str::to_owned)
 }
 
-/// So many of them.
-fn several<T, C: FromIterator<T>>(
+/// Reads a count, followed by that many items.
+fn read_list<T, C: FromIterator<T>>(
     r: &mut Reader<'_>,
-    mut one: impl FnMut(&mut Reader<'_>) -> Result<T, Malformed>,
+    mut read_item: impl FnMut(&mut Reader<'_>) -> Result<T, Malformed>,
 ) -> Result<C, Malformed> {
     let count = r.u32("a count")?;
-    (0..count).map(|_| one(r)).collect()
+    (0..count).map(|_| read_item(r)).collect()
 }
 
-fn pair(r: &mut Reader<'_>) -> Result<(String, String), Malformed> {
+fn read_pair(r: &mut Reader<'_>) -> Result<(String, String), Malformed> {
     Ok((text(r)?, text(r)?))
 }
 
-fn optional(r: &mut Reader<'_>) -> Result<Option<String>, Malformed> {
-    several::<_, Vec<String>>(r, text).map(|texts| texts.into_iter().next())
+fn read_optional(r: &mut Reader<'_>) -> Result<Option<String>, Malformed> {
+    read_list::<_, Vec<String>>(r, text).map(|texts| texts.into_iter().next())
 }
 
-fn read_configured(r: &mut Reader<'_>) -> Result<Configured, Malformed> {
-    let devices = several(r, |r| {
+fn read_config(r: &mut Reader<'_>) -> Result<Configured, Malformed> {
+    let devices = read_list(r, |r| {
         let (id, agent, unfences) = (text(r)?, text(r)?, r.u8("a flag")? != 0);
-        let (namespace, params) = (optional(r)?, several(r, pair)?);
+        let (namespace, params) = (read_optional(r)?, read_list(r, read_pair)?);
         Ok(Definition { id, agent, namespace, params, unfences })
     })?;
-    let levels = several(r, |r| {
-        let whom = match &several::<_, Vec<String>>(r, text)?[..] {
+    let levels = read_list(r, |r| {
+        let whom = match &read_list::<_, Vec<String>>(r, text)?[..] {
             [name] => Some(Whom::Name(name.clone())),
             [name, value] => Some(Whom::Attribute(name.clone(), value.clone())),
             [pattern, ..] => Some(Whom::Pattern(pattern.clone())),
             [] => None,
         };
-        let (index, id) = (r.i32("a level")?, optional(r)?);
-        Ok(Level { whom, index, id, devices: several(r, text)? })
+        let (index, id) = (r.i32("a level")?, read_optional(r)?);
+        Ok(Level { whom, index, id, devices: read_list(r, text)? })
     })?;
     let watchdog_ms = r.u64("a timeout")?;
-    let names = several(r, |r| Ok((r.u32("a node")?, text(r)?)))?;
-    let attributes = several(r, |r| Ok((text(r)?, several(r, pair)?)))?;
-    let refused = several(r, text)?;
+    let names = read_list(r, |r| Ok((r.u32("a node")?, text(r)?)))?;
+    let attributes = read_list(r, |r| Ok((text(r)?, read_list(r, read_pair)?)))?;
+    let refused = read_list(r, text)?;
     // The default is not written, so that recordings of the first format read the same.
     let feature_set =
         if r.remaining() > 0 { FeatureSet::parse(&text(r)?) } else { FeatureSet::DEFAULT };
     r.end()?;
     let nodes = Nodes { names, attributes };
-    Ok(Configured { devices, levels, watchdog_ms, nodes, refused, feature_set })
+    Ok(Configured { devices, levels, watchdog_ms, nodes, ignored_devices: refused, feature_set })
 }
 
 #[cfg(test)]
@@ -302,19 +305,20 @@ mod tests {
 
     const SECRET: &str = "hush-8f3b9d";
 
-    fn kept(input: &Input<Outcome>) -> Input<Outcome> {
+    fn round_trip(input: &Input<Outcome>) -> Input<Outcome> {
         let record = Fencer::redact(input, &mut Secrets::default());
         let contains = |bytes: &[u8]| bytes.windows(SECRET.len()).any(|b| b == SECRET.as_bytes());
         assert!(!contains(&record.body), "{:?}", String::from_utf8_lossy(&record.body));
         Fencer::restore(record.kind, &record.body, record.elided).expect("whole")
     }
 
-    fn said(text: &str) -> String {
+    fn recorded_text(text: &str) -> String {
         // Long ones are compressed on their way.
         let text = text.replace("</a>", &format!("{}</a>", "<filler/>".repeat(20_000)));
         let frame =
             Codec::default().event(3, messaging::ipc::Flags::NONE, text.as_bytes()).expect("fits");
-        let Input::Frame { conn: Conn(7), frame } = kept(&Input::Frame { conn: Conn(7), frame })
+        let Input::Frame { conn: Conn(7), frame } =
+            round_trip(&Input::Frame { conn: Conn(7), frame })
         else {
             panic!("another input")
         };
@@ -348,7 +352,7 @@ mod tests {
                  </st_device_id></a>",
             ),
         ] {
-            assert_eq!(said(&message.replace("'S'", &format!("'{SECRET}'"))), recorded);
+            assert_eq!(recorded_text(&message.replace("'S'", &format!("'{SECRET}'"))), recorded);
         }
     }
 
@@ -371,7 +375,7 @@ mod tests {
             Codec::default().event(1, messaging::ipc::Flags::NONE, b"<a b='c' />").unwrap();
         for frame in [of_corosync, message] {
             let input = Input::Frame { conn: Conn(1), frame };
-            assert_eq!(kept(&input), input);
+            assert_eq!(round_trip(&input), input);
         }
     }
 
@@ -394,7 +398,7 @@ mod tests {
             unfences: true,
         };
         let level = |whom| Level { whom, index: 2, id: Some(text("l")), devices: vec![text("f")] };
-        let configured = |passwd| Configured {
+        let config = |passwd| Configured {
             devices: vec![device(passwd)],
             levels: vec![
                 level(None),
@@ -408,10 +412,10 @@ mod tests {
                 names: BTreeMap::from([(1, text("n1"))]),
                 attributes: BTreeMap::from([(text("n1"), vec![(text("rack"), text("7"))])]),
             },
-            refused: vec![text("why")],
+            ignored_devices: vec![text("why")],
         };
         let done = |outcome| Input::JobDone { id: JobId(5), outcome };
-        assert_eq!(kept(&done(Ok(configured(SECRET)))), done(Ok(configured("secret-1"))));
-        assert_eq!(kept(&done(Err(text("no")))), done(Err(text("no"))));
+        assert_eq!(round_trip(&done(Ok(config(SECRET)))), done(Ok(config("secret-1"))));
+        assert_eq!(round_trip(&done(Err(text("no")))), done(Err(text("no"))));
     }
 }

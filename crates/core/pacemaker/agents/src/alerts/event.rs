@@ -1,89 +1,81 @@
-//! What happened, and what follows from it for alert agents.
+//! The events that cause alerts, and the environment that alert agents receive for them.
 
 use pcmk_types::FeatureSet;
 use pcmk_types::ocf::agent_status_text_at;
 use pcmk_types::{ExecStatus, Task};
 
-use crate::alerts::timestamp::{Moment, format};
-use crate::alerts::unpack::{Alert, Attributes};
+use crate::alerts::timestamp::{Moment, format_timestamp};
+use crate::alerts::unpack::{Alert, AttributeFilter};
 
-/// The version that agents are told.
+/// The Pacemaker version that agents receive in `CRM_alert_version`.
 const VERSION: &str = "2.1.9";
 
-/// Something of which alerts may be told.
+/// A cluster event that can cause alerts.
 #[derive(Clone, Copy, Debug)]
 pub enum Event<'a> {
     /// A node has joined or left.
     Node {
-        /// Its name.
         node: &'a str,
-        /// Its number in the cluster.
+        /// The Corosync node ID.
         id: u32,
         /// `member` or `lost`.
         state: &'a str,
     },
-    /// A node was fenced, or could not be.
+    /// A fencing operation has succeeded or failed.
     Fencing {
-        /// The name of the node.
         node: &'a str,
-        /// The kind of the fencer's notification, `st_notify_fence`, as in the reference.
+        /// The type of the fencer's notification, `st_notify_fence`, as in Pacemaker.
         action: &'a str,
-        /// The whole story in a sentence.
+        /// A one-line summary of the operation and its result.
         description: &'a str,
-        /// The result, a legacy return code: 0 or negative.
+        /// The result as a legacy return code: 0 or negative.
         rc: i32,
     },
-    /// An action of a resource has ended.
+    /// A resource action has completed.
     Resource(ResourceResult<'a>),
-    /// A node's attribute has another value.
+    /// A node attribute has changed.
     Attribute {
-        /// The name of the node.
         node: &'a str,
-        /// Its number in the cluster.
+        /// The Corosync node ID.
         id: u32,
-        /// The attribute.
         name: &'a str,
-        /// Its value; none: it was removed.
+        /// `None` if the attribute was deleted.
         value: Option<&'a str>,
     },
 }
 
-/// How an action of a resource ended.
+/// The result of a resource action, as alerts report it.
 #[derive(Clone, Copy, Debug)]
 pub struct ResourceResult<'a> {
-    /// The node that executed it.
+    /// The node that executed the action.
     pub node: &'a str,
-    /// The resource.
     pub rsc: &'a str,
-    /// The action.
     pub action: &'a Task,
-    /// In milliseconds, 0 for one that does not recur.
+    /// 0 if the action is not recurring.
     pub interval_ms: u32,
     /// The exit status that the scheduler expects.
     pub expected: i32,
-    /// The exit status.
     pub exit: i32,
-    /// Whether it was executed.
+    /// Whether the agent ran to completion.
     pub status: ExecStatus,
-    /// How long it ran, in milliseconds; 0 of recurring ones after the first time.
+    /// 0 for the repetitions of a recurring action.
     pub exec_time_ms: u32,
-    /// How long it might have run, in milliseconds.
     pub timeout_ms: u32,
     /// The cluster's feature set, which selects the wording.
     pub feature_set: FeatureSet,
 }
 
-/// An alert agent that is to be run.
+/// One run of an alert agent, which the executor performs.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Order=AlertInvocation"]
 pub struct Order {
-    /// The alert's id.
+    /// The ID of the `<alert>`.
     pub id: String,
-    /// The program.
+    /// The agent's path.
     pub path: String,
-    /// How long it may take, in milliseconds.
     pub timeout_ms: u32,
-    /// Its environment beside the executor's. The variables of the configuration
-    /// stand last: they count where a name is there twice.
+    /// The variables that are added to the executor's environment. Configured variables come last,
+    /// so they override the cluster's.
     pub variables: Vec<(String, String)>,
 }
 
@@ -98,28 +90,33 @@ impl Order {
     }
 }
 
-/// Which agents are told of an event, and what.
+/// The agent runs that an event causes: one for each alert that selects it.
 ///
-/// Of a probe that finds what was expected nobody is told: the cluster looks for
-/// every resource on every node.
+/// A probe with the expected result causes none, because the cluster probes every resource on every
+/// node.
+#[deprecated = "later:orders=alert_invocations"]
 pub fn orders(alerts: &[Alert], event: &Event<'_>, moment: &Moment<'_>) -> Vec<Order> {
     if event.is_expected_probe() {
         return Vec::new();
     }
-    let facts = event.facts();
-    let wanted = alerts.iter().filter(|alert| event.is_wanted_by(alert));
-    wanted.map(|alert| order(alert, &facts, moment)).collect()
+    let variables = event.variables();
+    let selected = alerts.iter().filter(|alert| event.is_wanted_by(alert));
+    selected.map(|alert| build_invocation(alert, &variables, moment)).collect()
 }
 
-fn order(alert: &Alert, facts: &[(&'static str, String)], moment: &Moment<'_>) -> Order {
-    let mut all = facts.to_vec();
+fn build_invocation(
+    alert: &Alert,
+    event_variables: &[(&'static str, String)],
+    moment: &Moment<'_>,
+) -> Order {
+    let mut all = event_variables.to_vec();
     all.push(("recipient", alert.recipient.clone().unwrap_or_default()));
-    if let Some(text) = format(&alert.timestamp_format, moment) {
+    if let Some(text) = format_timestamp(&alert.timestamp_format, moment) {
         all.push(("timestamp", text));
     }
     all.push(("timestamp_epoch", moment.time.epoch_s().to_string()));
     all.push(("timestamp_usec", format!("{:06}", moment.microseconds)));
-    // Each under its name of today and the one that it had before 1.1.15.
+    // Each variable is also set with `CRM_notify_`, the prefix before Pacemaker 1.1.15.
     let mut variables: Vec<(String, String)> = all
         .into_iter()
         .flat_map(|(name, value)| {
@@ -132,7 +129,7 @@ fn order(alert: &Alert, facts: &[(&'static str, String)], moment: &Moment<'_>) -
 }
 
 impl Event<'_> {
-    /// `CRM_alert_kind`
+    /// The value of `CRM_alert_kind`.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Node { .. } => "node",
@@ -142,17 +139,18 @@ impl Event<'_> {
         }
     }
 
-    /// Whether an alert asks for such events.
+    /// Whether an alert's filter selects this event.
+    #[deprecated = "later:is_wanted_by=is_selected_by"]
     pub fn is_wanted_by(&self, alert: &Alert) -> bool {
-        let selection = &alert.selection;
+        let selection = &alert.filter;
         match self {
             Self::Node { .. } => selection.nodes,
             Self::Fencing { .. } => selection.fencing,
             Self::Resource(_) => selection.resources,
             Self::Attribute { name, .. } => match &selection.attributes {
-                Attributes::None => false,
-                Attributes::All => true,
-                Attributes::Named(names) => names.iter().any(|wanted| wanted == name),
+                AttributeFilter::None => false,
+                AttributeFilter::All => true,
+                AttributeFilter::Named(names) => names.iter().any(|selected| selected == name),
             },
         }
     }
@@ -164,9 +162,9 @@ impl Event<'_> {
             && result.action.eq_ignore_case(&Task::Monitor)
     }
 
-    /// Names without their beginning, and values; those of the kind first.
-    fn facts(&self) -> Vec<(&'static str, String)> {
-        let mut facts = match *self {
+    /// The variables that describe the event, without their prefix.
+    fn variables(&self) -> Vec<(&'static str, String)> {
+        let mut variables = match *self {
             Self::Node { node, id, state } => vec![
                 ("node", node.to_owned()),
                 ("desc", state.to_owned()),
@@ -178,7 +176,7 @@ impl Event<'_> {
                 ("desc", description.to_owned()),
                 ("rc", rc.to_string()),
             ],
-            Self::Resource(result) => result.facts(),
+            Self::Resource(result) => result.variables(),
             Self::Attribute { node, id, name, value } => vec![
                 ("node", node.to_owned()),
                 ("nodeid", id.to_string()),
@@ -186,17 +184,17 @@ impl Event<'_> {
                 ("attribute_value", value.unwrap_or_default().to_owned()),
             ],
         };
-        facts.push(("kind", self.kind().to_owned()));
-        facts.push(("version", VERSION.to_owned()));
-        facts
+        variables.push(("kind", self.kind().to_owned()));
+        variables.push(("version", VERSION.to_owned()));
+        variables
     }
 }
 
 impl ResourceResult<'_> {
-    fn facts(&self) -> Vec<(&'static str, String)> {
-        // What ran into its timeout took that long, even where no time is told.
-        let is_untold = self.status == ExecStatus::Timeout && self.exec_time_ms == 0;
-        let exec_time_ms = if is_untold { self.timeout_ms } else { self.exec_time_ms };
+    fn variables(&self) -> Vec<(&'static str, String)> {
+        // An action that timed out ran for its whole timeout, even if no time was reported.
+        let lacks_time = self.status == ExecStatus::Timeout && self.exec_time_ms == 0;
+        let exec_time_ms = if lacks_time { self.timeout_ms } else { self.exec_time_ms };
         let description = match self.status {
             ExecStatus::Done => agent_status_text_at(self.feature_set, self.exit).to_owned(),
             status => status.text_at(self.feature_set).to_owned(),
@@ -225,7 +223,7 @@ mod tests {
 
     const MOMENT_S: i64 = 1_700_000_000;
 
-    fn told(section: &str, event: &Event<'_>) -> Vec<String> {
+    fn invocation_lines(section: &str, event: &Event<'_>) -> Vec<String> {
         let text = format!("<alerts>{section}</alerts>");
         let doc = Document::parse(text.as_bytes()).expect("XML");
         let time = Time::from_epoch(MOMENT_S);
@@ -259,36 +257,36 @@ mod tests {
     #[test]
     fn what_agents_are_told() {
         let plain = "<alert id='a' path='/a'/>";
-        let behind = "version=2.1.9 recipient= timestamp=22:13:20.000042 \
+        let suffix = "version=2.1.9 recipient= timestamp=22:13:20.000042 \
                       timestamp_epoch=1700000000 timestamp_usec=000042";
         let node = Event::Node { node: "n1", id: 7, state: "member" };
         assert_eq!(
-            told(plain, &node),
-            [format!("a /a 30000: node=n1 desc=member nodeid=7 kind=node {behind}")]
+            invocation_lines(plain, &node),
+            [format!("a /a 30000: node=n1 desc=member nodeid=7 kind=node {suffix}")]
         );
         let fencing = Event::Fencing { node: "n2", action: "reboot", description: "done", rc: -62 };
         assert_eq!(
-            told(plain, &fencing),
-            [format!("a /a 30000: node=n2 task=reboot desc=done rc=-62 kind=fencing {behind}")]
+            invocation_lines(plain, &fencing),
+            [format!("a /a 30000: node=n2 task=reboot desc=done rc=-62 kind=fencing {suffix}")]
         );
         assert_eq!(
-            told(plain, &Event::Resource(START)),
+            invocation_lines(plain, &Event::Resource(START)),
             [format!(
                 "a /a 30000: node=n1 rsc=web task=start interval=0 target_rc=0 status=0 rc=1 \
-                 exec_time=12 desc=error kind=resource {behind}"
+                 exec_time=12 desc=error kind=resource {suffix}"
             )]
         );
         let attribute = Event::Attribute { node: "n1", id: 7, name: "pingd", value: None };
-        assert_eq!(told(plain, &attribute), [""; 0]);
+        assert_eq!(invocation_lines(plain, &attribute), [""; 0]);
         let all = "<alert id='a' path='/a'><select><select_attributes/></select></alert>";
         assert_eq!(
-            told(all, &attribute),
+            invocation_lines(all, &attribute),
             [format!(
                 "a /a 30000: node=n1 nodeid=7 attribute_name=pingd attribute_value= \
-                 kind=attribute {behind}"
+                 kind=attribute {suffix}"
             )]
         );
-        assert_eq!(told(all, &node), [""; 0]);
+        assert_eq!(invocation_lines(all, &node), [""; 0]);
     }
 
     #[test]
@@ -296,8 +294,8 @@ mod tests {
         let some = "<alert id='a' path='/a'><select><select_attributes>
             <attribute id='n' name='pingd'/></select_attributes></select></alert>";
         let event = |name| Event::Attribute { node: "n1", id: 1, name, value: Some("5") };
-        assert_eq!(told(some, &event("pingd")).len(), 1);
-        assert_eq!(told(some, &event("ping")).len(), 0);
+        assert_eq!(invocation_lines(some, &event("pingd")).len(), 1);
+        assert_eq!(invocation_lines(some, &event("ping")).len(), 0);
     }
 
     #[test]
@@ -305,7 +303,7 @@ mod tests {
         let probe = |exit, expected, interval_ms| {
             let result =
                 ResourceResult { action: &Task::Monitor, exit, expected, interval_ms, ..START };
-            told("<alert id='a' path='/a'/>", &Event::Resource(result)).len()
+            invocation_lines("<alert id='a' path='/a'/>", &Event::Resource(result)).len()
         };
         assert_eq!(probe(7, 7, 0), 0);
         assert_eq!(probe(0, 7, 0), 1);
@@ -315,7 +313,8 @@ mod tests {
     #[test]
     fn results_that_are_no_exit_status_are_described_as_such() {
         let timeout = ResourceResult { status: ExecStatus::Timeout, exec_time_ms: 0, ..START };
-        let text = told("<alert id='a' path='/a'/>", &Event::Resource(timeout)).concat();
+        let text =
+            invocation_lines("<alert id='a' path='/a'/>", &Event::Resource(timeout)).concat();
         assert!(text.contains("exec_time=20000 desc=Timed Out "), "{text}");
     }
 
@@ -324,7 +323,7 @@ mod tests {
         let own = "<alert id='a' path='/a'><instance_attributes id='i'>
             <nvpair id='1' name='CRM_alert_desc' value='mine'/></instance_attributes>
             <recipient id='r' value='me@here'/></alert>";
-        let text = told(own, &Event::Resource(START)).concat();
+        let text = invocation_lines(own, &Event::Resource(START)).concat();
         assert!(text.contains("recipient=me@here "), "{text}");
         assert!(text.ends_with(" desc=mine"), "{text}");
     }

@@ -1,13 +1,11 @@
-//! Alerts: programs of the administrator that are told of what happens in the
-//! cluster.
+//! Alerts: programs that the administrator configures to be run on cluster events.
 //!
-//! The configuration says which program is told of what, and for which recipients
-//! ([`unpack()`]). Whoever has something to tell, the controller of nodes, fencing
-//! and resources, the attribute manager of attributes, asks for the orders that
-//! follow from it ([`orders`]) and hands them to the executor, which adds the
-//! sequence number of its node and runs the programs side by side.
+//! [`unpack()`] reads the alerts, their recipients and their filters from the CIB. The controller
+//! reports node, fencing and resource events, and the attribute manager reports attribute events.
+//! Each calls [`alert_invocations`] and sends the results to the executor, which adds its node's
+//! sequence number and runs the agents in parallel.
 //!
-//! Nothing is read here, no clock either: the moment is the caller's.
+//! The caller supplies the time of the event.
 //!
 //! ```
 //! use agents::alerts::{Event, Moment, orders, unpack};
@@ -28,14 +26,14 @@
 //! assert_eq!(value("CRM_alert_timestamp"), Some("22:13:20.000005"));
 //! ```
 //!
-//! Sources: the chapter on alerts of "Pacemaker Explained", `lib/pengine` and
-//! `lib/lrmd` of Pacemaker 2.1.9 where it is silent, and the environment that
-//! Debian's 2.1.5 gives to alert agents.
+//! Sources: the chapter on alerts of "Pacemaker Explained", `lib/pengine` and `lib/lrmd` of
+//! Pacemaker 2.1.9 for undocumented details, and the environment that Debian's 2.1.5 gives to alert
+//! agents.
 
 mod event;
 mod timestamp;
 mod unpack;
 
 pub use event::{Event, Order, ResourceResult, orders};
-pub use timestamp::{Moment, ZoneName, format, zone};
-pub use unpack::{Alert, Attributes, DEFAULT_FORMAT, DEFAULT_TIMEOUT_MS, Selection, unpack};
+pub use timestamp::{Moment, ZoneName, format_timestamp, zone};
+pub use unpack::{Alert, AttributeFilter, DEFAULT_FORMAT, DEFAULT_TIMEOUT_MS, EventFilter, unpack};

@@ -1,13 +1,14 @@
-//! The moment of an event, as `timestamp-format` wants it written.
+//! Formats the time of an event according to an alert's `timestamp-format`.
 
 use pcmk_types::time::{MONTH_NAMES, Time, WEEKDAY_NAMES};
 
-/// When something happened.
+/// The time of an event.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:Moment=Timestamp"]
 pub struct Moment<'a> {
     /// In local time.
     pub time: Time,
-    /// Millionths of a second behind it, below 1,000,000.
+    /// The fraction of the second, below 1,000,000.
     pub microseconds: u32,
     /// The abbreviation of the local time zone, for `%Z`.
     pub zone: &'a str,
@@ -18,6 +19,7 @@ pub struct Moment<'a> {
 pub type ZoneName = fn(i64) -> Option<String>;
 
 /// The text for `%Z`. Without an abbreviation it is the offset, as in the time zone database.
+#[deprecated = "later:zone=zone_abbreviation"]
 pub fn zone(time: Time, name: Option<ZoneName>) -> String {
     name.and_then(|name| name(time.epoch_s())).unwrap_or_else(|| {
         let sign = if time.offset_s() < 0 { '-' } else { '+' };
@@ -30,15 +32,13 @@ pub fn zone(time: Time, name: Option<ZoneName>) -> String {
     })
 }
 
-/// What is longer than this many bytes is not written at all, as the reference
-/// has it.
-const MOST: usize = 127;
+/// As in Pacemaker, a longer timestamp is omitted.
+const MAX_BYTES: usize = 127;
 
-/// Writes a moment by a format of `strftime` in the C locale, in which `%N` with a
-/// width stands for so many digits of the second's fraction, at most six. `%N`
-/// alone is nothing.
+/// Formats a timestamp as `strftime` does in the C locale. In addition, `%N` with a width gives
+/// that many digits of the second's fraction, up to six. Without a width it gives none.
 ///
-/// None: the result would be empty or longer than 127 bytes.
+/// Returns `None` if the result would be empty or longer than 127 bytes.
 ///
 /// ```
 /// use agents::alerts::{Moment, format};
@@ -47,36 +47,40 @@ const MOST: usize = 127;
 /// let moment = Moment { time: Time::from_epoch(0), microseconds: 123_456, zone: "UTC" };
 /// assert_eq!(format("%Y-%m-%d,%H:%M:%S.%02N", &moment).unwrap(), "1970-01-01,00:00:00.12");
 /// ```
-pub fn format(format: &str, moment: &Moment<'_>) -> Option<String> {
+pub fn format_timestamp(format: &str, moment: &Moment<'_>) -> Option<String> {
     let mut text = String::new();
     let mut rest = format;
-    while let Some((plain, behind)) = rest.split_once('%') {
+    while let Some((plain, spec)) = rest.split_once('%') {
         text.push_str(plain);
-        rest = conversion(behind, moment, &mut text);
-        if text.len() > MOST {
+        rest = append_conversion(spec, moment, &mut text);
+        if text.len() > MAX_BYTES {
             return None;
         }
     }
     text.push_str(rest);
-    (!text.is_empty() && text.len() <= MOST).then_some(text)
+    (!text.is_empty() && text.len() <= MAX_BYTES).then_some(text)
 }
 
-/// Writes what stands behind a percent sign; returns what is behind that.
-fn conversion<'f>(behind: &'f str, moment: &Moment<'_>, text: &mut String) -> &'f str {
-    let digits = behind.bytes().take_while(u8::is_ascii_digit).count();
-    let (width, from_letter) = behind.split_at(digits);
+/// Appends the conversion at the start of `spec`, which follows a `%`, and returns the rest of the
+/// format.
+fn append_conversion<'f>(spec: &'f str, moment: &Moment<'_>, text: &mut String) -> &'f str {
+    let digits = spec.bytes().take_while(u8::is_ascii_digit).count();
+    let (width, from_letter) = spec.split_at(digits);
     if let Some(rest) = from_letter.strip_prefix('N') {
-        let shown = width.parse().unwrap_or(if width.is_empty() { 0 } else { 6 }).min(6);
-        text.push_str(&format!("{:06}", moment.microseconds % 1_000_000)[..shown]);
+        let digit_count = width.parse().unwrap_or(if width.is_empty() { 0 } else { 6 }).min(6);
+        text.push_str(&format!("{:06}", moment.microseconds % 1_000_000)[..digit_count]);
         return rest;
     }
-    let from_width = behind.trim_start_matches(['_', '-', '0', '^', '#']);
-    let flags = &behind[..behind.len() - from_width.len()];
+    let from_width = spec.trim_start_matches(['_', '-', '0', '^', '#']);
+    let flags = &spec[..spec.len() - from_width.len()];
     let digits = from_width.bytes().take_while(u8::is_ascii_digit).count();
     let (width, from_modifier) = from_width.split_at(digits);
-    let style = Style {
+    let padding = Padding {
         pad: flags.chars().rfind(|flag| matches!(flag, '_' | '-' | '0')),
-        width: width.parse().unwrap_or(if width.is_empty() { 0 } else { MOST + 1 }).min(MOST + 1),
+        width: width
+            .parse()
+            .unwrap_or(if width.is_empty() { 0 } else { MAX_BYTES + 1 })
+            .min(MAX_BYTES + 1),
     };
     let mut chars = from_modifier.strip_prefix(['E', 'O']).unwrap_or(from_modifier).chars();
     let (letter, rest) = (chars.next(), chars.as_str());
@@ -86,9 +90,9 @@ fn conversion<'f>(behind: &'f str, moment: &Moment<'_>, text: &mut String) -> &'
         Some('O') => "bBCdegGhHIjklmMnpPrRsStTuUVwWyzZ%".contains(*letter),
         _ => true,
     });
-    let unknown = || Field::Text(format!("%{}", &behind[..behind.len() - rest.len()]));
+    let unknown = || Field::Text(format!("%{}", &spec[..spec.len() - rest.len()]));
     let written =
-        style.write(letter.and_then(|letter| field(letter, moment)).unwrap_or_else(unknown));
+        padding.write(letter.and_then(|letter| field(letter, moment)).unwrap_or_else(unknown));
     let swaps_case = flags.contains('#');
     text.push_str(&match letter {
         Some('P') => written,
@@ -100,10 +104,10 @@ fn conversion<'f>(behind: &'f str, moment: &Moment<'_>, text: &mut String) -> &'
     rest
 }
 
-/// Something that a letter stands for.
+/// The value of a conversion, before padding.
 enum Field {
     Text(String),
-    /// A number, its width, and what fills it up.
+    /// A number with its default width and padding character.
     Number(i64, usize, char),
     /// An offset from UTC in seconds.
     Offset(i32),
@@ -111,35 +115,35 @@ enum Field {
 
 /// The padding flag and the width of a conversion, applied as glibc's `strftime` applies them.
 #[derive(Clone, Copy)]
-struct Style {
+struct Padding {
     pad: Option<char>,
     width: usize,
 }
 
-impl Style {
+impl Padding {
     fn write(self, field: Field) -> String {
         let width = self.width;
         match (field, self.pad) {
             (Field::Text(text), Some('0')) => format!("{text:0>width$}"),
             (Field::Text(text), _) => format!("{text:>width$}"),
             (Field::Number(number, ..), Some('-')) => format!("{number:>width$}"),
-            (Field::Number(number, usual, ' '), None)
-            | (Field::Number(number, usual, _), Some('_')) => {
-                format!("{number:>width$}", width = usual.max(width))
+            (Field::Number(number, default_width, ' '), None)
+            | (Field::Number(number, default_width, _), Some('_')) => {
+                format!("{number:>width$}", width = default_width.max(width))
             }
-            (Field::Number(number, usual, _), _) => {
-                format!("{number:0width$}", width = usual.max(width))
+            (Field::Number(number, default_width, _), _) => {
+                format!("{number:0width$}", width = default_width.max(width))
             }
             (Field::Offset(seconds), _) => {
                 let sign = Field::Text(if seconds < 0 { "-" } else { "+" }.into());
                 let minutes = seconds.abs() / 60;
-                self.write(sign) + &self.write(zero(minutes / 60 * 100 + minutes % 60, 4))
+                self.write(sign) + &self.write(zero_padded(minutes / 60 * 100 + minutes % 60, 4))
             }
         }
     }
 }
 
-fn zero(number: impl Into<i64>, width: usize) -> Field {
+fn zero_padded(number: impl Into<i64>, width: usize) -> Field {
     Field::Number(number.into(), width, '0')
 }
 
@@ -158,7 +162,8 @@ fn field(letter: char, moment: &Moment<'_>) -> Option<Field> {
     let month_at = usize::try_from(month).unwrap_or(0).saturating_sub(1);
     let weekday_at = usize::try_from(weekday).unwrap_or(0);
     let clock_hour = if hour % 12 == 0 { 12 } else { hour % 12 };
-    let made_of = |parts: &str| Some(Field::Text(format(parts, moment).unwrap_or_default()));
+    let composite =
+        |parts: &str| Some(Field::Text(format_timestamp(parts, moment).unwrap_or_default()));
     Some(match letter {
         '%' => Field::Text("%".into()),
         'n' => Field::Text("\n".into()),
@@ -167,37 +172,37 @@ fn field(letter: char, moment: &Moment<'_>) -> Option<Field> {
         'A' => name(&WEEKDAY_NAMES, weekday_at, 9),
         'b' | 'h' => name(&MONTH_NAMES, month_at, 3),
         'B' => name(&MONTH_NAMES, month_at, 9),
-        'C' => zero(year.div_euclid(100), 2),
-        'd' => zero(day, 2),
+        'C' => zero_padded(year.div_euclid(100), 2),
+        'd' => zero_padded(day, 2),
         'e' => Field::Number(day.into(), 2, ' '),
-        'g' => zero(week.year.rem_euclid(100), 2),
-        'G' => zero(week.year, 1),
-        'H' => zero(hour, 2),
-        'I' => zero(clock_hour, 2),
-        'j' => zero(day_of_year, 3),
+        'g' => zero_padded(week.year.rem_euclid(100), 2),
+        'G' => zero_padded(week.year, 1),
+        'H' => zero_padded(hour, 2),
+        'I' => zero_padded(clock_hour, 2),
+        'j' => zero_padded(day_of_year, 3),
         'k' => Field::Number(hour.into(), 2, ' '),
         'l' => Field::Number(clock_hour.into(), 2, ' '),
-        'm' => zero(month, 2),
-        'M' => zero(minute, 2),
+        'm' => zero_padded(month, 2),
+        'M' => zero_padded(minute, 2),
         'p' => Field::Text(if hour < 12 { "AM" } else { "PM" }.into()),
         'P' => Field::Text(if hour < 12 { "am" } else { "pm" }.into()),
         's' => Field::Number(time.epoch_s(), 1, ' '),
-        'S' => zero(second, 2),
-        'u' => zero(week.weekday, 1),
-        'U' => zero((day_of_year + 6 - weekday) / 7, 2),
-        'V' => zero(week.week, 2),
-        'w' => zero(weekday, 1),
-        'W' => zero((day_of_year + 6 - (weekday + 6) % 7) / 7, 2),
-        'y' => zero(year.rem_euclid(100), 2),
-        'Y' => zero(year, 1),
+        'S' => zero_padded(second, 2),
+        'u' => zero_padded(week.weekday, 1),
+        'U' => zero_padded((day_of_year + 6 - weekday) / 7, 2),
+        'V' => zero_padded(week.week, 2),
+        'w' => zero_padded(weekday, 1),
+        'W' => zero_padded((day_of_year + 6 - (weekday + 6) % 7) / 7, 2),
+        'y' => zero_padded(year.rem_euclid(100), 2),
+        'Y' => zero_padded(year, 1),
         'z' => Field::Offset(time.offset_s()),
         'Z' => Field::Text(moment.zone.to_owned()),
-        'c' => return made_of("%a %b %e %H:%M:%S %Y"),
-        'D' | 'x' => return made_of("%m/%d/%y"),
-        'F' => return made_of("%Y-%m-%d"),
-        'r' => return made_of("%I:%M:%S %p"),
-        'R' => return made_of("%H:%M"),
-        'T' | 'X' => return made_of("%H:%M:%S"),
+        'c' => return composite("%a %b %e %H:%M:%S %Y"),
+        'D' | 'x' => return composite("%m/%d/%y"),
+        'F' => return composite("%Y-%m-%d"),
+        'r' => return composite("%I:%M:%S %p"),
+        'R' => return composite("%H:%M"),
+        'T' | 'X' => return composite("%H:%M:%S"),
         _ => return None,
     })
 }
@@ -228,7 +233,7 @@ mod tests {
             ("%5", Some("   %5")),
             ("a%%06N", Some("a%06N")),
         ] {
-            assert_eq!(format(text, &moment()).as_deref(), written, "{text}");
+            assert_eq!(format_timestamp(text, &moment()).as_deref(), written, "{text}");
         }
     }
 
@@ -245,7 +250,7 @@ mod tests {
             ("%-m %_m %05d %^a", "11 11 00014 TUE"),
             ("%Q %Ey", "%Q 23"),
         ] {
-            assert_eq!(format(text, &moment()).as_deref(), Some(written), "{text}");
+            assert_eq!(format_timestamp(text, &moment()).as_deref(), Some(written), "{text}");
         }
     }
 
@@ -260,7 +265,7 @@ mod tests {
             ("%^c|%010T|%10D", "TUE NOV 14 23:13:20 2023|0023:13:20|  11/14/23"),
             ("%Ed|%OY|%EEy|%Ob|%5Q|%^q|%:z|%-N", "%Ed|%OY|%EEy|Nov|  %5Q|%^Q|%:z|%-N"),
         ] {
-            assert_eq!(format(text, &moment()).as_deref(), Some(written), "{text}");
+            assert_eq!(format_timestamp(text, &moment()).as_deref(), Some(written), "{text}");
         }
     }
 
@@ -274,9 +279,9 @@ mod tests {
 
     #[test]
     fn what_is_too_long_is_not_written() {
-        assert_eq!(format(&"x".repeat(127), &moment()).map(|text| text.len()), Some(127));
-        assert_eq!(format(&"x".repeat(128), &moment()), None);
-        assert_eq!(format("%999999999d", &moment()), None);
-        assert_eq!(format(&"%A".repeat(20), &moment()), None);
+        assert_eq!(format_timestamp(&"x".repeat(127), &moment()).map(|text| text.len()), Some(127));
+        assert_eq!(format_timestamp(&"x".repeat(128), &moment()), None);
+        assert_eq!(format_timestamp("%999999999d", &moment()), None);
+        assert_eq!(format_timestamp(&"%A".repeat(20), &moment()), None);
     }
 }

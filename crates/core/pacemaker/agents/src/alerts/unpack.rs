@@ -1,4 +1,4 @@
-//! The section `alerts` of the configuration.
+//! Reads the `alerts` section of the CIB.
 
 use std::collections::BTreeMap;
 
@@ -7,57 +7,49 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::interval::milliseconds;
 use rules::{Complaint, Facts, Findings, Sets, Severity};
 
-/// How long an agent may take where nobody says.
+/// The default of the `timeout` meta-attribute.
 pub const DEFAULT_TIMEOUT_MS: u32 = 30_000;
-/// How the moment is written where nobody says.
+/// The default of the `timestamp-format` meta-attribute.
 pub const DEFAULT_FORMAT: &str = "%H:%M:%S.%06N";
 
-/// One program that is told, for one recipient or for none.
+/// An alert agent with its settings for one recipient, or for none if the alert has no recipients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Alert {
-    /// Of the alert, not of the recipient.
+    /// The ID of the `<alert>`, not of the `<recipient>`.
     pub id: String,
-    /// The program.
+    /// The agent's path.
     pub path: String,
-    /// Whom it is to tell, in terms of the program.
+    /// The recipient's `value`, which only the agent interprets.
     pub recipient: Option<String>,
-    /// Of what it is told.
-    pub selection: Selection,
-    /// How long it may take, in milliseconds; above 0.
+    pub filter: EventFilter,
+    /// Always greater than 0.
     pub timeout_ms: u32,
-    /// How the moment is written for it: see [`crate::alerts::format`].
+    /// See [`crate::alerts::format_timestamp`].
     pub timestamp_format: String,
-    /// Its instance attributes, which become its environment.
+    /// The instance attributes, which become environment variables.
     pub variables: BTreeMap<String, String>,
 }
 
-/// Kinds of events. Where none is selected, all but attributes are.
+/// The kinds of event that an alert selects. The default is all except attribute events.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Selection {
-    /// Nodes that come and go.
+pub struct EventFilter {
     pub nodes: bool,
-    /// Fencing.
     pub fencing: bool,
-    /// Actions of resources.
     pub resources: bool,
-    /// Attributes of nodes.
-    pub attributes: Attributes,
+    pub attributes: AttributeFilter,
 }
 
-/// Of which attributes an alert is told.
+/// The node attributes whose changes an alert selects.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Attributes {
-    /// Of none.
+pub enum AttributeFilter {
     None,
-    /// Of all.
     All,
-    /// Of those with these names.
     Named(Vec<String>),
 }
 
-impl Default for Selection {
+impl Default for EventFilter {
     fn default() -> Self {
-        Self { nodes: true, fencing: true, resources: true, attributes: Attributes::None }
+        Self { nodes: true, fencing: true, resources: true, attributes: AttributeFilter::None }
     }
 }
 
@@ -67,17 +59,21 @@ impl Alert {
             id: id.to_owned(),
             path: path.to_owned(),
             recipient: None,
-            selection: Selection::default(),
+            filter: EventFilter::default(),
             timeout_ms: DEFAULT_TIMEOUT_MS,
             timestamp_format: DEFAULT_FORMAT.to_owned(),
             variables: BTreeMap::new(),
         }
     }
 
-    /// Takes over what an alert or a recipient says about it; false: it is not
-    /// enabled.
-    fn read(&mut self, element: NodeRef<'_>, facts: &Facts<'_>, findings: &mut Findings) -> bool {
-        // Without rules, and of the first set alone, as the reference has it.
+    /// Applies the settings of an `<alert>` or `<recipient>`. Returns false if it is disabled.
+    fn apply_settings(
+        &mut self,
+        element: NodeRef<'_>,
+        rule_input: &Facts<'_>,
+        findings: &mut Findings,
+    ) -> bool {
+        // As in Pacemaker, only the first set is used, and its rules are ignored.
         if let Some(set) = element.child("instance_attributes") {
             for pair in set.elements().filter(|child| child.is("nvpair")) {
                 let Some(name) = pair.attr("name") else { continue };
@@ -94,28 +90,28 @@ impl Alert {
             warn(findings, text);
         }
         let mut meta: BTreeMap<&str, &str> = BTreeMap::new();
-        Sets::new("meta_attributes").unpack(element, facts, findings, &mut meta);
+        Sets::new("meta_attributes").unpack(element, rule_input, findings, &mut meta);
         if meta.get("enabled").is_some_and(|value| !is_true(*value)) {
             return false;
         }
         if let Some(value) = meta.get("timeout") {
-            self.timeout_ms = self.timeout(value, findings);
+            self.timeout_ms = self.parse_timeout(value, findings);
         }
         if let Some(value) = meta.get("timestamp-format") {
             self.timestamp_format = (*value).to_owned();
         }
-        if let Some(selection) = element.child("select").and_then(selection) {
-            self.selection = selection;
+        if let Some(selection) = element.child("select").and_then(parse_filter) {
+            self.filter = selection;
         }
         true
     }
 
-    fn timeout(&self, value: &str, findings: &mut Findings) -> u32 {
+    fn parse_timeout(&self, value: &str, findings: &mut Findings) -> u32 {
         match milliseconds(value) {
             Some(0) => DEFAULT_TIMEOUT_MS,
             Some(ms) if ms > 0 => {
-                let most = i32::MAX.unsigned_abs();
-                u32::try_from(ms).unwrap_or(most).min(most)
+                let max = i32::MAX.unsigned_abs();
+                u32::try_from(ms).unwrap_or(max).min(max)
             }
             _ => {
                 let text = format!(
@@ -129,13 +125,12 @@ impl Alert {
     }
 }
 
-/// All alerts that are enabled, each recipient for itself, in the order in which
-/// they are told: the last of the configuration first, as the reference has it.
+/// Returns the enabled alerts in the `<alerts>` element, with one entry for each recipient. As in
+/// Pacemaker, they are in the reverse order of the configuration.
 ///
-/// `section` is the element `alerts`. Meta-attributes may stand under rules,
-/// which are judged by `facts`. What cannot be used is left out and complained
-/// of in `findings`.
-pub fn unpack(section: NodeRef<'_>, facts: &Facts<'_>, findings: &mut Findings) -> Vec<Alert> {
+/// The rules of meta-attributes are evaluated against `rule_input`. Invalid entries are skipped,
+/// with a warning in `findings`.
+pub fn unpack(section: NodeRef<'_>, rule_input: &Facts<'_>, findings: &mut Findings) -> Vec<Alert> {
     let mut list = Vec::new();
     for element in section.elements().filter(|child| child.is("alert")) {
         let Some(id) = element.attr("id") else {
@@ -147,7 +142,7 @@ pub fn unpack(section: NodeRef<'_>, facts: &Facts<'_>, findings: &mut Findings) 
             continue;
         };
         let mut alert = Alert::new(id, path);
-        if !alert.read(element, facts, findings) {
+        if !alert.apply_settings(element, rule_input, findings) {
             continue;
         }
         let mut recipients = element.elements().filter(|child| child.is("recipient")).peekable();
@@ -156,10 +151,10 @@ pub fn unpack(section: NodeRef<'_>, facts: &Facts<'_>, findings: &mut Findings) 
             continue;
         }
         for recipient in recipients {
-            let mut own = alert.clone();
-            own.recipient = recipient.attr("value").map(str::to_owned);
-            if own.read(recipient, facts, findings) {
-                list.push(own);
+            let mut for_recipient = alert.clone();
+            for_recipient.recipient = recipient.attr("value").map(str::to_owned);
+            if for_recipient.apply_settings(recipient, rule_input, findings) {
+                list.push(for_recipient);
             }
         }
     }
@@ -174,28 +169,35 @@ fn warn(findings: &mut Findings, text: String) {
     }
 }
 
-/// What an element `select` asks for; None: for nothing that is known.
-fn selection(select: NodeRef<'_>) -> Option<Selection> {
-    let mut chosen =
-        Selection { nodes: false, fencing: false, resources: false, attributes: Attributes::None };
+/// Parses a `<select>` element. Returns `None` if it selects no known kind of event.
+fn parse_filter(select: NodeRef<'_>) -> Option<EventFilter> {
+    let mut filter = EventFilter {
+        nodes: false,
+        fencing: false,
+        resources: false,
+        attributes: AttributeFilter::None,
+    };
     let mut any = false;
     for kind in select.elements() {
         match kind.name() {
-            "select_nodes" => chosen.nodes = true,
-            "select_fencing" => chosen.fencing = true,
-            "select_resources" => chosen.resources = true,
+            "select_nodes" => filter.nodes = true,
+            "select_fencing" => filter.fencing = true,
+            "select_resources" => filter.resources = true,
             "select_attributes" => {
                 let named = kind.elements().filter(|child| child.is("attribute"));
                 let names: Vec<String> =
                     named.filter_map(|child| child.attr("name")).map(str::to_owned).collect();
-                chosen.attributes =
-                    if names.is_empty() { Attributes::All } else { Attributes::Named(names) };
+                filter.attributes = if names.is_empty() {
+                    AttributeFilter::All
+                } else {
+                    AttributeFilter::Named(names)
+                };
             }
             _ => continue,
         }
         any = true;
     }
-    any.then_some(chosen)
+    any.then_some(filter)
 }
 
 #[cfg(test)]
@@ -207,8 +209,8 @@ mod tests {
     fn read(text: &str) -> (Vec<Alert>, Findings) {
         let doc = Document::parse(text.as_bytes()).expect("XML");
         let mut findings = Findings::default();
-        let facts = Facts::at(Time::from_epoch(1_700_000_000));
-        let list = unpack(doc.root(), &facts, &mut findings);
+        let rule_input = Facts::at(Time::from_epoch(1_700_000_000));
+        let list = unpack(doc.root(), &rule_input, &mut findings);
         (list, findings)
     }
 
@@ -301,19 +303,19 @@ mod tests {
             let (list, _) = read(&format!(
                 "<alerts><alert id='a' path='/a'><select>{text}</select></alert></alerts>"
             ));
-            list[0].selection.clone()
+            list[0].filter.clone()
         };
-        assert_eq!(select(""), Selection::default());
-        assert_eq!(select("<select_unknown/>"), Selection::default());
+        assert_eq!(select(""), EventFilter::default());
+        assert_eq!(select("<select_unknown/>"), EventFilter::default());
         let nodes = select("<select_nodes/>");
         assert!(nodes.nodes && !nodes.fencing && !nodes.resources);
-        assert_eq!(nodes.attributes, Attributes::None);
-        assert_eq!(select("<select_attributes/>").attributes, Attributes::All);
+        assert_eq!(nodes.attributes, AttributeFilter::None);
+        assert_eq!(select("<select_attributes/>").attributes, AttributeFilter::All);
         let named = select(
             "<select_fencing/><select_attributes><attribute id='1' name='x'/>
              <attribute id='2'/><attribute id='3' name='y'/></select_attributes>",
         );
         assert!(named.fencing);
-        assert_eq!(named.attributes, Attributes::Named(vec!["x".into(), "y".into()]));
+        assert_eq!(named.attributes, AttributeFilter::Named(vec!["x".into(), "y".into()]));
     }
 }

@@ -1,20 +1,19 @@
-//! What a fence agent reads on its standard input.
+//! Builds the standard input of a fence agent (FENCE-14).
 
 use sansio::edge::Secret;
 
-use super::{Definition, Traits, can, host_map, remapped};
+use super::{AgentCapabilities, Definition, can, effective_action, parse_host_map};
 use crate::linux_ha;
 use crate::standard::SECRET;
 
-/// Where agents are.
-const FOLDER: &str = "/usr/sbin";
-/// Where secrets of resources are.
-const SECRETS: &str = "/var/lib/pacemaker/lrm/secrets";
+const AGENT_DIR: &str = "/usr/sbin";
+/// The directory of the secrets that `cibsecret` stores.
+const SECRETS_DIR: &str = "/var/lib/pacemaker/lrm/secrets";
 /// The two names that the fence agents' library has for the outlet to switch.
-const OUTLET: [&str; 2] = ["port", "plug"];
+const OUTLET_PARAMS: [&str; 2] = ["port", "plug"];
 
-/// Parameters that are the fencer's and not the agent's.
-const OWN: [&str; 9] = [
+/// Parameters that the fencer interprets itself, and does not pass to the agent.
+const FENCER_PARAMS: [&str; 9] = [
     "provides",
     "stonith-timeout",
     "pcmk_action_limit",
@@ -26,50 +25,51 @@ const OWN: [&str; 9] = [
     "pcmk_host_map",
 ];
 
-/// What an agent reads: `name=value`, line by line, and what is added to it that only the
-/// driver knows.
+/// The input of a fence agent.
 pub struct AgentInput {
-    /// The lines without secrets.
-    pub input: Vec<u8>,
-    /// The parameters whose values must be read from files.
+    /// One `NAME=VALUE` line for each parameter that is not a secret.
+    pub lines: Vec<u8>,
+    /// The parameters whose values the driver reads from files and appends.
     pub secrets: Vec<Secret>,
 }
 
-/// The program of an agent; a path is none.
+/// The path of a fence agent. Directories in the name are ignored, so that a device cannot run a
+/// program outside `/usr/sbin`.
+#[deprecated = "later:program=agent_path"]
 pub fn program(agent: &str) -> String {
-    format!("{FOLDER}/{}", agent.rsplit('/').next().unwrap_or_default())
+    format!("{AGENT_DIR}/{}", agent.rsplit('/').next().unwrap_or_default())
 }
 
-/// Whether a parameter is handled here.
-fn is_own(name: &str) -> bool {
-    let of_action = || {
+/// Whether a parameter is meant for the cluster, and is not passed to the agent.
+fn is_fencer_param(name: &str) -> bool {
+    let is_action_option = || {
         let rest = name.strip_prefix("pcmk_")?.split_once('_')?.1;
         Some(matches!(rest, "action" | "timeout" | "retries"))
     };
-    OWN.contains(&name)
+    FENCER_PARAMS.contains(&name)
         || name.eq_ignore_ascii_case("action")
         || name == "crm_feature_set"
         || name.contains("CRM_meta")
-        || of_action().unwrap_or(false)
+        || is_action_option().unwrap_or(false)
 }
 
-/// What a device's agent is told for an action against a target.
+/// Builds the input with which a device's agent executes an action on a target.
 ///
 /// Source: `make_args()` of Pacemaker 2.1.9, and the fence agents' interface.
 pub fn agent_input(
     device: &Definition,
-    traits: &Traits,
+    capabilities: &AgentCapabilities,
     action: &str,
     target: Option<&str>,
-    number: Option<u32>,
+    node_id: Option<u32>,
 ) -> AgentInput {
-    let action = remapped(traits, action);
-    let called = device.param(&format!("pcmk_{action}_action")).unwrap_or(action);
+    let action = effective_action(capabilities, action);
+    let agent_action = device.param(&format!("pcmk_{action}_action")).unwrap_or(action);
     let mut configured: Vec<(&str, &str)> = Vec::new();
     let mut secrets = Vec::new();
-    for (name, value) in device.params.iter().filter(|(name, _)| !is_own(name)) {
+    for (name, value) in device.params.iter().filter(|(name, _)| !is_fencer_param(name)) {
         if value == SECRET {
-            let file = format!("{SECRETS}/{}/{name}", device.id);
+            let file = format!("{SECRETS_DIR}/{}/{name}", device.id);
             secrets.push(Secret { variable: name.clone(), file });
         } else {
             configured.push((name.as_str(), value.as_str()));
@@ -78,41 +78,46 @@ pub fn agent_input(
     // An agent uses the last of two names for one option. So configured parameters follow those
     // that the fencer adds, and `plug` follows its deprecated name `port`.
     configured.sort_by_key(|(name, _)| *name == "plug");
-    let number = number.map(|number| number.to_string());
-    let aliases = host_map(device.param("pcmk_host_map").unwrap_or_default());
-    let mut all = vec![("action", called)];
+    let node_id = node_id.map(|node_id| node_id.to_string());
+    let ports = parse_host_map(device.param("pcmk_host_map").unwrap_or_default());
+    let mut all = vec![("action", agent_action)];
     if let Some(target) = target {
         if device.param("nodename").is_none() {
             all.push(("nodename", target));
         }
-        all.extend(number.as_deref().map(|number| ("nodeid", number)));
-        let names = host_arguments(device, traits);
+        all.extend(node_id.as_deref().map(|node_id| ("nodeid", node_id)));
+        let names = host_arguments(device, capabilities);
         configured.retain(|(name, value)| !names.contains(name) || !is_dynamic(value));
         let is_given = |name: &&str| device.param(name).is_some_and(|value| !is_dynamic(value));
         if !names.iter().any(is_given) {
             // Without metadata either name may be the right one, and an agent that gets no
             // target may report success without fencing anything.
-            let count = if traits.described { 1 } else { names.len() };
-            let outlet = aliases.get(&target.to_ascii_lowercase()).map_or(target, String::as_str);
+            let count = if capabilities.has_metadata { 1 } else { names.len() };
+            let outlet = ports.get(&target.to_ascii_lowercase()).map_or(target, String::as_str);
             all.extend(names.iter().take(count).map(|name| (*name, outlet)));
         }
     }
     let lines = all.iter().chain(&configured).map(|(name, value)| format!("{name}={value}\n"));
-    AgentInput { input: lines.collect::<String>().into_bytes(), secrets }
+    AgentInput { lines: lines.collect::<String>().into_bytes(), secrets }
 }
 
 /// The parameter that passes the target to the agent, followed by its other name if it has one.
-fn host_arguments<'a>(device: &'a Definition, traits: &Traits) -> Vec<&'a str> {
-    let usual = if traits.has(can::PLUG) && !traits.has(can::PORT) { "plug" } else { "port" };
+fn host_arguments<'a>(device: &'a Definition, capabilities: &AgentCapabilities) -> Vec<&'a str> {
+    let usual = if capabilities.supports(can::PLUG) && !capabilities.supports(can::PORT) {
+        "plug"
+    } else {
+        "port"
+    };
     let chosen = device.param("pcmk_host_argument");
-    let argument = chosen.unwrap_or(if traits.omits_outlet { "none" } else { usual });
+    let argument = chosen.unwrap_or(if capabilities.omits_host_argument { "none" } else { usual });
     if device.agent == linux_ha::WRAPPER || argument.eq_ignore_ascii_case("none") {
         return Vec::new();
     }
-    let has_both = traits.has(can::PLUG | can::PORT) || (!traits.described && chosen.is_none());
+    let has_both = capabilities.supports(can::PLUG | can::PORT)
+        || (!capabilities.has_metadata && chosen.is_none());
     let mut names = vec![argument];
-    if has_both && OUTLET.contains(&argument) {
-        names.extend(OUTLET.into_iter().filter(|name| *name != argument));
+    if has_both && OUTLET_PARAMS.contains(&argument) {
+        names.extend(OUTLET_PARAMS.into_iter().filter(|name| *name != argument));
     }
     names
 }
@@ -122,8 +127,9 @@ fn is_dynamic(value: &str) -> bool {
     value.eq_ignore_ascii_case("dynamic")
 }
 
-/// What an agent is told that is to judge parameters, and the secrets of `device` that are to be
-/// added to it; the agent's own description says how it calls the target.
+/// Builds the input of an agent's `validate-all` action. The agent's `metadata` determines which
+/// parameter names the target, and the secrets are those of `device`.
+#[deprecated = "later:validation=validation_input"]
 pub fn validation(
     agent: &str,
     metadata: &str,
@@ -131,12 +137,12 @@ pub fn validation(
     target: &str,
     device: Option<&str>,
 ) -> (String, Vec<Secret>) {
-    let (traits, _) = Traits::parse(metadata.as_bytes()).unwrap_or_default();
+    let (capabilities, _) = AgentCapabilities::parse(metadata.as_bytes()).unwrap_or_default();
     let params = params.iter().cloned().collect();
     let id = device.unwrap_or("(null)").to_owned();
     let def = Definition { id, agent: agent.to_owned(), params, ..Definition::default() };
-    let told = agent_input(&def, &traits, "validate-all", Some(target), None);
-    (String::from_utf8_lossy(&told.input).into_owned(), told.secrets)
+    let built = agent_input(&def, &capabilities, "validate-all", Some(target), None);
+    (String::from_utf8_lossy(&built.lines).into_owned(), built.secrets)
 }
 
 #[cfg(test)]
@@ -147,10 +153,11 @@ mod tests {
         let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         let def =
             Definition { id: "f".into(), agent: "fence_x".into(), params, ..Definition::default() };
-        let traits = Traits { can, described: true, ..Traits::default() };
-        let told = agent_input(&def, &traits, action, Some("n1"), None);
-        assert!(told.secrets.iter().all(|secret| secret.file.ends_with("/secrets/f/passwd")));
-        String::from_utf8(told.input).expect("text").trim_end().replace('\n', " ")
+        let capabilities =
+            AgentCapabilities { support: can, has_metadata: true, ..AgentCapabilities::default() };
+        let built = agent_input(&def, &capabilities, action, Some("n1"), None);
+        assert!(built.secrets.iter().all(|secret| secret.file.ends_with("/secrets/f/passwd")));
+        String::from_utf8(built.lines).expect("text").trim_end().replace('\n', " ")
     }
 
     #[test]
@@ -200,8 +207,8 @@ mod tests {
     #[test]
     fn an_agent_that_has_not_described_itself_reads_both_words() {
         let def = Definition { id: "f".into(), agent: "fence_x".into(), ..Definition::default() };
-        let told = agent_input(&def, &Traits::default(), "off", Some("n1"), None);
-        assert_eq!(told.input, b"action=off\nnodename=n1\nport=n1\nplug=n1\n");
+        let built = agent_input(&def, &AgentCapabilities::default(), "off", Some("n1"), None);
+        assert_eq!(built.lines, b"action=off\nnodename=n1\nport=n1\nplug=n1\n");
     }
 
     #[test]

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 
-/// The longest list of targets that an agent may give.
-const TARGETS_MAX: usize = 100_000;
+/// Further targets in a list are ignored.
+const MAX_TARGETS: usize = 100_000;
 
 /// The entries of a list that is separated by semicolons or white space.
-pub fn entries(list: &str) -> impl Iterator<Item = &str> {
+pub fn split_entries(list: &str) -> impl Iterator<Item = &str> {
     list.split(|c: char| c == ';' || c.is_ascii_whitespace()).filter(|entry| !entry.is_empty())
 }
 
-/// `name:port;name=port`, where a backslash takes a separator's meaning away.
-pub fn host_map(text: &str) -> BTreeMap<String, String> {
+/// Parses `pcmk_host_map` into ports by lowercase node name. An entry is `name:port` or
+/// `name=port`, and a backslash escapes a separator.
+pub fn parse_host_map(text: &str) -> BTreeMap<String, String> {
     let mut map = BTreeMap::new();
     let (mut name, mut part) = (None::<String>, String::new());
     let mut chars = text.chars().chain([';']);
@@ -38,29 +39,30 @@ pub fn host_map(text: &str) -> BTreeMap<String, String> {
 
 /// The names in `pcmk_host_list`, which are separated by white space, commas, semicolons or a
 /// literal `\n`. A name ends before the first character that a host name cannot have.
-pub fn host_list(text: &str) -> Vec<String> {
-    words(text).take(TARGETS_MAX).map(str::to_owned).collect()
+pub fn parse_host_list(text: &str) -> Vec<String> {
+    host_names(text).take(MAX_TARGETS).map(str::to_owned).collect()
 }
 
 /// The targets in the output of an agent's `list` action, without error messages and without the
 /// power states that some agents print beside the names.
 ///
 /// Source: `stonith__parse_targets()` of Pacemaker 2.1.9.
+#[deprecated = "later:targets=parse_targets"]
 pub fn targets(text: &str) -> Vec<String> {
     let lines = text.split('\n').flat_map(|line| line.split("\\n"));
     lines
         .filter(|line| !line.contains("invalid") && !line.contains("variable"))
-        .flat_map(words)
+        .flat_map(host_names)
         .filter(|word| !word.eq_ignore_ascii_case("on") && !word.eq_ignore_ascii_case("off"))
-        .take(TARGETS_MAX)
+        .take(MAX_TARGETS)
         .map(str::to_owned)
         .collect()
 }
 
-fn words(text: &str) -> impl Iterator<Item = &str> {
+fn host_names(text: &str) -> impl Iterator<Item = &str> {
     let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
-    let words = text.split("\\n").flat_map(entries).flat_map(|entry| entry.split(','));
-    words
+    let host_names = text.split("\\n").flat_map(split_entries).flat_map(|entry| entry.split(','));
+    host_names
         .map(move |word| &word[..word.find(|c| !is_name(c)).unwrap_or(word.len())])
         .filter(|word| !word.is_empty())
 }

@@ -11,29 +11,29 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::FeatureSet;
 
 pub use self::input::{AgentInput, agent_input, program, validation};
-pub use self::lists::{entries, host_list, host_map, targets};
+pub use self::lists::{parse_host_list, parse_host_map, split_entries, targets};
 use crate::{Broken, Recovered, linux_ha, recover};
 
 /// Parameters by name.
 pub type Parameters = BTreeMap<String, String>;
 
-/// What makes a device another one.
+/// The configuration of a fence device, from the CIB or from a client's registration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Definition=DeviceDefinition"]
 pub struct Definition {
-    /// Its id.
     pub id: String,
-    /// Its agent.
+    /// The resource's type, such as `fence_ipmilan`.
     pub agent: String,
-    /// The kind of its agent, where it was said.
+    /// The agent's namespace, such as `heartbeat` for Linux-HA plugins, if it was specified.
     pub namespace: Option<String>,
-    /// Its parameters.
     pub params: Parameters,
-    /// Whether nodes need it to be switched on before they may run anything.
+    /// Whether the device has `provides=unfencing`: a node must be unfenced with it before it runs
+    /// resources.
+    #[deprecated = "later:unfences=provides_unfencing"]
     pub unfences: bool,
 }
 
 impl Definition {
-    /// The value of a parameter.
     pub fn param(&self, name: &str) -> Option<&str> {
         self.params.get(name).map(String::as_str)
     }
@@ -67,31 +67,32 @@ pub mod can {
     pub const ON: u32 = 32;
 }
 
-/// What an agent says of itself, as far as it matters here.
+/// The properties in a fence agent's metadata that affect how the fencer uses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Traits {
-    /// Some of [`can`].
-    pub can: u32,
-    /// Nodes are to be switched on by it when they join.
-    pub automatic: bool,
+pub struct AgentCapabilities {
+    pub support: u32,
+    /// The `on` action is marked `automatic`, so nodes must be unfenced with this agent when they
+    /// join.
+    pub automatic_unfencing: bool,
     /// Actions that only the target itself may run.
-    pub on_target: Vec<String>,
-    /// It wants the target's number.
-    pub wants_number: bool,
-    /// It has said all this; else nothing is known of it.
-    pub described: bool,
-    /// It gets the target only as `nodename`, unless `pcmk_host_argument` is set.
-    pub omits_outlet: bool,
+    pub on_target_actions: Vec<String>,
+    /// The agent has the `nodeid` parameter.
+    pub takes_node_id: bool,
+    /// Whether these values come from metadata. If not, they are only assumptions.
+    pub has_metadata: bool,
+    /// The agent gets the target only as `nodename`, unless `pcmk_host_argument` is set.
+    pub omits_host_argument: bool,
 }
 
-impl Traits {
-    /// How the agent is called in a cluster with this feature set.
+impl AgentCapabilities {
+    /// Applies the defaults of a cluster with this feature set.
     #[must_use]
-    pub fn at(&self, feature_set: FeatureSet) -> Self {
-        let lacks_outlet = self.described && !self.has(can::PLUG) && !self.has(can::PORT);
+    pub fn for_feature_set(&self, feature_set: FeatureSet) -> Self {
+        let lacks_outlet =
+            self.has_metadata && !self.supports(can::PLUG) && !self.supports(can::PORT);
         Self {
-            wants_number: self.wants_number && !feature_set.omits_fence_nodeid(),
-            omits_outlet: lacks_outlet && feature_set.has_pacemaker_3_defaults(),
+            takes_node_id: self.takes_node_id && !feature_set.omits_fence_nodeid(),
+            omits_host_argument: lacks_outlet && feature_set.has_pacemaker_3_defaults(),
             ..self.clone()
         }
     }
@@ -102,62 +103,62 @@ impl Traits {
         let root = document.root();
         // A usage message with a `<placeholder>` in it is not metadata.
         if root.is("resource-agent") || root.child("actions").is_some() {
-            return Ok((Self::read(root), repair));
+            return Ok((Self::from_metadata(root), repair));
         }
         Err(Broken::wrong_root(root.name()))
     }
 
-    fn read(metadata: NodeRef<'_>) -> Self {
-        let mut traits = Self { described: true, ..Self::default() };
+    fn from_metadata(metadata: NodeRef<'_>) -> Self {
+        let mut capabilities = Self { has_metadata: true, ..Self::default() };
         for node in metadata.descendants().filter(|node| node.is_element()) {
             let name = node.attr("name").unwrap_or_default();
             if node.is("parameter") {
                 match name.to_ascii_lowercase().as_str() {
-                    "plug" => traits.can |= can::PLUG,
-                    "port" => traits.can |= can::PORT,
-                    _ => traits.wants_number |= name == "nodeid",
+                    "plug" => capabilities.support |= can::PLUG,
+                    "port" => capabilities.support |= can::PORT,
+                    _ => capabilities.takes_node_id |= name == "nodeid",
                 }
             } else if node.is("action") {
-                traits.can |= match name {
+                capabilities.support |= match name {
                     "list" => can::LIST,
                     "status" => can::STATUS,
                     "reboot" => can::REBOOT,
                     "on" => can::ON,
                     _ => 0,
                 };
-                // `required` is what `automatic` was called before.
-                traits.automatic |= name == "on"
+                // `required` is the deprecated name of `automatic`.
+                capabilities.automatic_unfencing |= name == "on"
                     && (is_true(node.attr("automatic")) || is_true(node.attr("required")));
                 if is_true(node.attr("on_target")) {
-                    traits.on_target.push(name.to_owned());
+                    capabilities.on_target_actions.push(name.to_owned());
                 }
             }
         }
-        traits
+        capabilities
     }
 
-    /// Of the watchdog's agents.
-    pub fn of_watchdog() -> Self {
-        Self { can: can::REBOOT | can::LIST, described: true, ..Self::default() }
+    /// The capabilities of the watchdog agent, which the fencer implements itself.
+    pub fn watchdog() -> Self {
+        Self { support: can::REBOOT | can::LIST, has_metadata: true, ..Self::default() }
     }
 
-    /// Whether the agent has all of these bits of [`can`].
-    pub fn has(&self, what: u32) -> bool {
-        self.can & what == what
+    /// Whether the agent has all of these flags.
+    pub fn supports(&self, flags: u32) -> bool {
+        self.support & flags == flags
     }
 }
 
-/// The action that an agent is asked for.
-pub fn remapped<'a>(traits: &Traits, action: &'a str) -> &'a str {
-    if action == "reboot" && !traits.has(can::REBOOT) { "off" } else { action }
+/// The action that the agent executes: a reboot becomes `off` if the agent does not support it.
+pub fn effective_action<'a>(capabilities: &AgentCapabilities, action: &'a str) -> &'a str {
+    if action == "reboot" && !capabilities.supports(can::REBOOT) { "off" } else { action }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn traits(text: &str) -> Traits {
-        Traits::parse(text.as_bytes()).expect("metadata").0
+    fn capabilities(text: &str) -> AgentCapabilities {
+        AgentCapabilities::parse(text.as_bytes()).expect("metadata").0
     }
 
     #[test]
@@ -165,10 +166,13 @@ mod tests {
         let text = "<resource-agent><parameters><parameter name='plug'/><parameter name='nodeid'/>\
             </parameters><actions><action name='on' automatic='1' on_target='1'/><action name='off'/>\
             <action name='reboot'/><action name='list'/><action name='status'/></actions></resource-agent>";
-        let read = traits(text);
-        assert_eq!(read.can, can::LIST | can::STATUS | can::REBOOT | can::PLUG | can::ON);
-        assert!(read.automatic && read.wants_number);
-        assert_eq!(read.on_target, ["on"]);
-        assert!(traits("<a><actions><action name='on' required='1'/></actions></a>").automatic);
+        let read = capabilities(text);
+        assert_eq!(read.support, can::LIST | can::STATUS | can::REBOOT | can::PLUG | can::ON);
+        assert!(read.automatic_unfencing && read.takes_node_id);
+        assert_eq!(read.on_target_actions, ["on"]);
+        assert!(
+            capabilities("<a><actions><action name='on' required='1'/></actions></a>")
+                .automatic_unfencing
+        );
     }
 }

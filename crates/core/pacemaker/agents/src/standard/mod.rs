@@ -1,4 +1,4 @@
-//! Standards of resource agents: where an agent is, what it is told, and what
+//! Resource agent standards: where an agent is installed, which environment it receives, and what
 //! its exit status means.
 
 use pcmk_types::Task;
@@ -9,26 +9,25 @@ mod results;
 pub use outcome::Outcome;
 pub use results::{Action, ended, lsb_to_ocf, ocf_to_ocf, output_of};
 
-/// Where LSB scripts are.
-const LSB_FOLDER: &str = "/etc/init.d";
+const LSB_DIR: &str = "/etc/init.d";
 
-/// A standard of agents that are programs.
+/// The standard of a resource agent, which is the resource's `class`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standard {
     /// Open Cluster Framework.
     Ocf,
-    /// Scripts of System V's init.
+    /// System V init scripts.
     Lsb,
-    /// Units of systemd.
+    /// systemd units.
     Systemd,
-    /// Whichever of LSB and systemd has the agent.
+    /// An init script or a systemd unit, whichever exists.
     Service,
-    /// Fence devices, which are the fencer's.
+    /// Fence devices, whose agents the fencer runs.
     Stonith,
 }
 
 impl Standard {
-    /// By its name, in any case of letters.
+    /// Looks up a standard by name, ignoring case.
     pub fn from_name(name: &str) -> Option<Self> {
         [
             ("ocf", Self::Ocf),
@@ -42,12 +41,12 @@ impl Standard {
         .map(|(_, standard)| standard)
     }
 
-    /// Whether its monitor is called `status`.
+    /// Whether its agents call the monitor action `status`.
     pub fn has_status(self) -> bool {
         matches!(self, Self::Lsb | Self::Systemd | Self::Service)
     }
 
-    /// The action by the name that the agent knows.
+    /// Translates an action to the name that this standard's agents use.
     pub fn action(self, action: &Task) -> &Task {
         if self.has_status() && action.eq_ignore_case(&Task::Monitor) {
             &Task::Status
@@ -57,55 +56,59 @@ impl Standard {
     }
 }
 
-/// Where agents are looked for, and what they inherit.
+/// The node's settings for running agents: their directories and their inherited environment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Places=AgentSettings"]
 pub struct Places {
-    /// Folders of OCF providers, separated by colons.
+    /// The directories that contain OCF providers, separated by colons.
     pub ocf_path: String,
     /// `OCF_ROOT`.
     pub ocf_root: String,
-    /// Secrets: a folder a resource, a file a parameter.
+    /// The directory of CIB secrets, with a subdirectory for each resource and a file for each
+    /// parameter.
     pub secrets: String,
-    /// The environment of every agent, as the daemon itself got it.
+    /// The variables that every agent inherits from the daemon.
     pub environment: Vec<(String, String)>,
 }
 
-/// An agent.
+/// Identifies a resource agent.
 #[derive(Clone, Copy, Debug)]
 pub struct Agent<'a> {
-    /// Its standard.
     pub standard: Standard,
-    /// Who provides it; OCF alone has providers.
+    /// Only OCF agents have a provider.
     pub provider: &'a str,
-    /// Its name.
+    /// The resource's `type`.
     pub name: &'a str,
 }
 
 impl Agent<'_> {
-    /// The programs that it may be, the first that is there counts.
-    pub fn programs(&self, places: &Places) -> Vec<String> {
+    /// The paths at which the agent may be installed. The first one that exists is used.
+    #[deprecated = "later:programs=candidate_paths"]
+    pub fn programs(&self, settings: &Places) -> Vec<String> {
         match self.standard {
             Standard::Ocf => {
-                let folders = places.ocf_path.split(':').filter(|folder| !folder.is_empty());
-                folders.map(|folder| format!("{folder}/{}/{}", self.provider, self.name)).collect()
+                let dirs = settings.ocf_path.split(':').filter(|dir| !dir.is_empty());
+                dirs.map(|dir| format!("{dir}/{}/{}", self.provider, self.name)).collect()
             }
             Standard::Lsb | Standard::Service if self.name.starts_with('/') => {
                 vec![self.name.to_owned()]
             }
-            Standard::Lsb | Standard::Service => vec![format!("{LSB_FOLDER}/{}", self.name)],
+            Standard::Lsb | Standard::Service => vec![format!("{LSB_DIR}/{}", self.name)],
             Standard::Systemd | Standard::Stonith => Vec::new(),
         }
     }
 
-    /// What the agent finds in its environment, and which of it are secrets.
+    /// The agent's environment, and the variables whose values the driver must read from secret
+    /// files. Only OCF agents receive parameters.
     pub fn environment(
         &self,
-        places: &Places,
+        settings: &Places,
         rsc: &str,
         parameters: &[(String, String)],
     ) -> (Vec<(String, String)>, Vec<sansio::edge::Secret>) {
-        let mut all = Vec::with_capacity(places.environment.len() + parameters.len() + OWN);
-        all.extend_from_slice(&places.environment);
+        let mut all =
+            Vec::with_capacity(settings.environment.len() + parameters.len() + OCF_VARIABLE_COUNT);
+        all.extend_from_slice(&settings.environment);
         let mut secrets = Vec::new();
         if self.standard != Standard::Ocf {
             return (all, secrets);
@@ -113,36 +116,36 @@ impl Agent<'_> {
         for (name, value) in parameters {
             let variable = variable(name);
             if variable.contains('=') || value.contains('\0') {
-                continue; // No environment can hold it.
+                continue; // It cannot be represented in an environment.
             }
             if value == SECRET {
-                let file = format!("{}/{rsc}/{name}", places.secrets);
+                let file = format!("{}/{rsc}/{name}", settings.secrets);
                 secrets.push(sansio::edge::Secret { variable, file });
             } else {
                 all.push((variable, value.clone()));
             }
         }
-        let own: [_; OWN] = [
+        let standard_variables: [_; OCF_VARIABLE_COUNT] = [
             ("OCF_RA_VERSION_MAJOR", "1"),
             ("OCF_RA_VERSION_MINOR", "1"),
-            ("OCF_ROOT", &places.ocf_root),
+            ("OCF_ROOT", &settings.ocf_root),
             ("OCF_EXIT_REASON_PREFIX", REASON_PREFIX),
             ("OCF_RESOURCE_INSTANCE", rsc),
             ("OCF_RESOURCE_TYPE", self.name),
             ("OCF_RESOURCE_PROVIDER", self.provider),
         ];
-        all.extend(own.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        all.extend(standard_variables.map(|(name, value)| (name.to_owned(), value.to_owned())));
         (all, secrets)
     }
 }
 
-/// Variables that every OCF agent has.
-const OWN: usize = 7;
+/// The number of standard variables that every OCF agent receives.
+const OCF_VARIABLE_COUNT: usize = 7;
 
-/// The value of a parameter whose true one is a secret of this node.
+/// The value that marks a parameter as a secret, which is stored in a file on each node.
 pub const SECRET: &str = "lrm://";
 
-/// What an OCF agent writes before its reason.
+/// The prefix of the exit reason that an OCF agent prints to stderr.
 pub const REASON_PREFIX: &str = "ocf-exit-reason:";
 
 fn variable(parameter: &str) -> String {
@@ -156,7 +159,7 @@ fn variable(parameter: &str) -> String {
 mod tests {
     use super::*;
 
-    fn places() -> Places {
+    fn settings() -> Places {
         Places {
             ocf_path: "/a:/b".into(),
             ocf_root: "/usr/lib/ocf".into(),
@@ -168,7 +171,7 @@ mod tests {
     #[test]
     fn programs_are_where_each_standard_has_them() {
         let programs = |standard, name| {
-            Agent { standard, provider: "heartbeat", name }.programs(&places()).join(" ")
+            Agent { standard, provider: "heartbeat", name }.programs(&settings()).join(" ")
         };
         assert_eq!(programs(Standard::Ocf, "Dummy"), "/a/heartbeat/Dummy /b/heartbeat/Dummy");
         assert_eq!(programs(Standard::Lsb, "apache2"), "/etc/init.d/apache2");
@@ -183,7 +186,7 @@ mod tests {
             [("passwd", "lrm://"), ("OCF_CHECK_LEVEL", "10"), ("CRM_meta_timeout", "20000")]
                 .map(|(name, value)| (name.into(), value.into()))
                 .into();
-        let (all, secrets) = agent.environment(&places(), "db", &parameters);
+        let (all, secrets) = agent.environment(&settings(), "db", &parameters);
         let value = |name: &str| all.iter().find(|(n, _)| n == name).map(|(_, v)| v.as_str());
         assert_eq!(value("OCF_RESKEY_passwd"), None);
         assert_eq!(value("OCF_CHECK_LEVEL"), Some("10"));
@@ -192,7 +195,7 @@ mod tests {
         let variable = "OCF_RESKEY_passwd".to_owned();
         assert_eq!(secrets, [sansio::edge::Secret { variable, file: "/s/db/passwd".into() }]);
         let script = Agent { standard: Standard::Lsb, provider: "", name: "x" };
-        assert_eq!(script.environment(&places(), "db", &parameters).0, places().environment);
+        assert_eq!(script.environment(&settings(), "db", &parameters).0, settings().environment);
     }
 
     #[test]

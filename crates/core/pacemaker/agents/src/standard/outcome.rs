@@ -1,32 +1,31 @@
-//! How an action ended, in the terms of every client.
+//! The result of an agent's action, independent of the agent's standard.
 
 use pcmk_types::{ExecStatus, ocf};
 
-/// How an action ended.
+/// The result of an action: the equivalent of Pacemaker's `pcmk__action_result_t`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outcome {
-    /// One of [`ocf`]'s, or what an agent's standard passes on.
+    /// The exit status, normally one of the codes in [`ocf`].
     pub exit: i32,
-    /// Whether `exit` is the agent's.
+    /// Whether the agent ran to completion. If not, the cluster chose `exit`.
     pub status: ExecStatus,
-    /// Why, for people; of one line.
+    /// The exit reason: one line for the administrator.
     pub reason: Option<String>,
-    /// What the agent said: standard error, else standard output.
+    /// The agent's stderr, or its stdout if stderr is empty.
     pub output: Option<String>,
 }
 
 impl Outcome {
-    /// Ended by itself with this status.
+    /// The agent ran to completion and returned `exit`.
     pub fn done(exit: i32) -> Self {
         Self { exit, ..Self::default() }
     }
 
-    /// Not executed, or not to its end.
+    /// The agent could not be executed, or did not run to completion.
     pub fn failed(exit: i32, status: ExecStatus, reason: impl Into<String>) -> Self {
         Self { exit, status, reason: Some(reason.into()), output: None }
     }
 
-    /// Whether it succeeded.
     pub fn is_ok(&self) -> bool {
         self.exit == ocf::OK && self.status == ExecStatus::Done
     }

@@ -1,4 +1,4 @@
-//! What the end of an agent means.
+//! Translates the exit of an agent's process into an [`Outcome`].
 
 use pcmk_types::interval::readable_interval;
 use pcmk_types::{ExecStatus, ocf};
@@ -6,25 +6,24 @@ use sansio::edge::{ChildEvent, Said};
 
 use super::{Outcome, REASON_PREFIX, Standard};
 
-/// Reasons are cut at this length, in bytes.
-const REASON_MAX: usize = 128;
+/// Longer exit reasons are truncated.
+const MAX_REASON_BYTES: usize = 128;
 
-/// An action, as far as its result depends on it.
+/// The properties of an action that affect the interpretation of its result.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:Action=ActionContext"]
 pub struct Action<'a> {
-    /// The agent's.
     pub standard: Standard,
-    /// By the agent's name of it.
+    /// The action's name as it was passed to the agent.
     pub name: &'a str,
-    /// The program, as reasons name it.
+    /// The agent's path, for exit reasons.
     pub program: &'a str,
-    /// How long it may take, in milliseconds.
     pub timeout_ms: i64,
-    /// Of what kind the program is, for reasons: `Resource agent`.
+    /// The subject of exit reasons, such as `Resource agent`.
     pub kind: &'static str,
 }
 
-/// Errors of the system that are about the program itself.
+/// The `errno` values that indicate a problem with the agent's file.
 mod errno {
     pub(super) const EPERM: i32 = 1;
     pub(super) const ENOENT: i32 = 2;
@@ -35,8 +34,10 @@ mod errno {
     pub(super) const EINVAL: i32 = 22;
 }
 
-/// [EXE-4] The outcome of an agent: nothing but an exit status of 0 by an agent
-/// that ended by itself is success.
+/// [EXE-4] Interprets the exit of an agent. Only a normal exit can be a success: an agent that was
+/// killed or timed out may not have finished its work, and a stop that wrongly counts as successful
+/// lets the resource run twice.
+#[deprecated = "later:ended=interpret_exit"]
 pub fn ended(action: Action<'_>, event: &ChildEvent) -> Outcome {
     let mut outcome = match event {
         ChildEvent::Exited { code, .. } => Outcome {
@@ -62,14 +63,16 @@ pub fn ended(action: Action<'_>, event: &ChildEvent) -> Outcome {
             Outcome::failed(ocf::UNKNOWN_ERROR, status, reason)
         }
         ChildEvent::SpawnFailed { errno, found } => not_started(action, *errno, *found),
-        ChildEvent::NoSecret { .. } => said_by_us(ocf::INVALID_PARAM, "Unable to load CIB secrets"),
+        ChildEvent::NoSecret { .. } => {
+            synthetic_failure(ocf::INVALID_PARAM, "Unable to load CIB secrets")
+        }
     };
     outcome.output = outcome.output.or_else(|| output(event));
     outcome
 }
 
-/// An OCF agent that was not executed speaks as if it had been.
-fn said_by_us(exit: i32, reason: &str) -> Outcome {
+/// The outcome of an agent that could not run, in the form of an OCF agent's own failure.
+fn synthetic_failure(exit: i32, reason: &str) -> Outcome {
     let output = Some(format!("{REASON_PREFIX}{reason}\n"));
     Outcome { reason: Some(reason.into()), output, ..Outcome::done(exit) }
 }
@@ -81,7 +84,8 @@ fn exit_status(action: Action<'_>, code: i32) -> i32 {
     }
 }
 
-/// An exit status of an OCF agent; what the standard does not have is an error.
+/// Validates an OCF agent's exit status. A code that the standard does not define becomes a generic
+/// error.
 ///
 /// Source: `services__ocf2ocf()` of Pacemaker 2.1.9.
 pub fn ocf_to_ocf(code: i32) -> i32 {
@@ -91,8 +95,8 @@ pub fn ocf_to_ocf(code: i32) -> i32 {
     }
 }
 
-/// An exit status of an LSB script in terms of OCF: `status` has codes of its
-/// own, the others share them up to 7.
+/// Translates an init script's exit status to OCF. `status` has its own codes, and the other
+/// actions share the codes 0 to 7 with OCF.
 ///
 /// Source: `services__lsb2ocf()` of Pacemaker 2.1.9.
 pub fn lsb_to_ocf(action: &str, code: i32) -> i32 {
@@ -105,17 +109,17 @@ pub fn lsb_to_ocf(action: &str, code: i32) -> i32 {
     }
     match code {
         0 => ocf::OK,
-        // Dead with a pid file, dead with a lock file, stopped.
+        // Dead with a PID file, dead with a lock file, or stopped.
         1..=3 => ocf::NOT_RUNNING,
-        // Outside of the standard, for what the executor found out itself.
+        // Pacemaker's extensions to LSB, for errors that the executor detects itself.
         150 => ocf::NOT_INSTALLED,
         151 => ocf::INSUFFICIENT_PRIV,
         _ => ocf::UNKNOWN_ERROR,
     }
 }
 
-/// An agent that could not be executed. What cannot even be found is told apart
-/// from what is there and cannot be run: that is the agent's own end.
+/// The outcome of an agent that could not be started. If its file was found but could not be
+/// executed, the failure is reported as the agent's own exit status.
 fn not_started(action: Action<'_>, errno: i32, found: bool) -> Outcome {
     let (exit, status) = match errno {
         errno::ENOENT | errno::EISDIR | errno::ENOTDIR | errno::EINVAL | errno::ENOEXEC => {
@@ -127,12 +131,12 @@ fn not_started(action: Action<'_>, errno: i32, found: bool) -> Outcome {
     if found {
         let is_ocf = action.standard == Standard::Ocf;
         let reason = "Child process was unable to execute file";
-        return if is_ocf { said_by_us(exit, reason) } else { Outcome::done(exit) };
+        return if is_ocf { synthetic_failure(exit, reason) } else { Outcome::done(exit) };
     }
     Outcome::failed(exit, status, format!("{}: {}", action.program, system_error(errno)))
 }
 
-/// The texts of the C library for what happens here; others by number.
+/// The `strerror` text of the errors that are expected here. Others are shown by number.
 fn system_error(errno: i32) -> String {
     match errno {
         errno::ENOENT => "No such file or directory".into(),
@@ -149,7 +153,7 @@ fn system_error(errno: i32) -> String {
     }
 }
 
-/// As `strsignal` names them.
+/// The `strsignal` text of a signal.
 fn signal_name(signal: i32) -> String {
     let name = match signal {
         1 => "Hangup",
@@ -185,23 +189,23 @@ pub fn output_of(event: &ChildEvent) -> Option<&Said> {
     }
 }
 
-/// The last reason in an agent's standard error.
+/// The last exit reason in an agent's stderr.
 pub(crate) fn exit_reason(event: &ChildEvent) -> Option<String> {
     let text = String::from_utf8_lossy(&output_of(event)?.stderr);
     let (_, reason) = text.rsplit_once(REASON_PREFIX)?;
     let line = reason.split('\n').next().unwrap_or_default();
-    let mut end = line.len().min(REASON_MAX);
+    let mut end = line.len().min(MAX_REASON_BYTES);
     while !line.is_char_boundary(end) {
         end -= 1;
     }
     (end > 0).then(|| line[..end].to_owned())
 }
 
-/// What the agent said: standard error if anything, else standard output.
+/// The agent's stderr, or its stdout if stderr is empty.
 fn output(event: &ChildEvent) -> Option<String> {
-    let said = output_of(event)?;
-    let bytes = if said.stderr.is_empty() { &said.stdout } else { &said.stderr };
-    // The reference's texts end at the first NUL.
+    let streams = output_of(event)?;
+    let bytes = if streams.stderr.is_empty() { &streams.stdout } else { &streams.stderr };
+    // Pacemaker keeps output in C strings, which end at the first NUL.
     let bytes = bytes.split(|byte| *byte == 0).next().unwrap_or_default();
     (!bytes.is_empty()).then(|| String::from_utf8_lossy(bytes).into_owned())
 }
@@ -230,7 +234,7 @@ mod tests {
         assert_eq!(reason(&long).map(|text| text.len()), Some(128));
     }
 
-    pub(crate) fn truth() {
+    pub(crate) fn assert_only_exit_0_succeeds() {
         let ocf = action(Standard::Ocf, "start");
         let end = |event| {
             let outcome = ended(ocf, &event);
@@ -251,7 +255,7 @@ mod tests {
 
     #[test]
     fn only_an_exit_status_of_0_is_success() {
-        truth();
+        assert_only_exit_0_succeeds();
     }
 
     #[cfg(debug_assertions)]
@@ -259,7 +263,7 @@ mod tests {
     fn lies_about_ends_are_found() {
         for mutant in ["EXE-4/remove", "EXE-4/weaken"] {
             sansio::mutant::set(Some(mutant));
-            let found = std::panic::catch_unwind(truth).is_err();
+            let found = std::panic::catch_unwind(assert_only_exit_0_succeeds).is_err();
             sansio::mutant::set(None);
             assert!(found, "{mutant} survives");
         }
@@ -298,7 +302,7 @@ mod tests {
         assert_eq!(outcome.output.as_deref(), Some("\u{fffd}x"));
     }
 
-    /// What every status of 0 to 255 becomes, standard by standard.
+    /// The translation of every exit status from 0 to 255, for each standard.
     #[test]
     fn mapping_tables() {
         let table = |map: &dyn Fn(i32) -> i32| {

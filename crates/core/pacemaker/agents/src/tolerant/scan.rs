@@ -5,7 +5,7 @@ use super::ROOT;
 /// Elements whose start tags are recognized inside a description or an unterminated value.
 const STRUCTURE: [&str; 6] = ["parameter", "action", "longdesc", "shortdesc", "content", "getopt"];
 /// The longest reference that is decoded, in bytes, without its `&`.
-const REFERENCE_MAX: usize = 12;
+const MAX_REFERENCE_BYTES: usize = 12;
 
 /// A start tag.
 pub(super) struct Tag<'a> {
@@ -163,8 +163,9 @@ impl<'a> Scanner<'a> {
         let mut parts = text.split('&');
         let mut plain = parts.next().unwrap_or_default().to_owned();
         for part in parts {
-            let reference = part.split_once(';').filter(|(name, _)| name.len() <= REFERENCE_MAX);
-            match reference.and_then(|(name, rest)| Some((referenced(name)?, rest))) {
+            let reference =
+                part.split_once(';').filter(|(name, _)| name.len() <= MAX_REFERENCE_BYTES);
+            match reference.and_then(|(name, rest)| Some((decode_reference(name)?, rest))) {
                 Some((character, rest)) => {
                     plain.push(character);
                     plain.push_str(rest);
@@ -226,8 +227,8 @@ fn is_structure(text: &str) -> bool {
     !attribute.is_empty() && rest[attribute.len()..].trim_start().starts_with('=')
 }
 
-/// The character that `&name;` stands for.
-fn referenced(name: &str) -> Option<char> {
+/// Decodes the reference `&name;`.
+fn decode_reference(name: &str) -> Option<char> {
     let number = match name {
         "lt" => return Some('<'),
         "gt" => return Some('>'),

@@ -110,12 +110,12 @@ impl Fencer {
 
     fn subscribe(&mut self, conn: Conn, message: &Message) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
-        if let Some(notice) = message.attr("st_notify_activate").and_then(Notice::named)
+        if let Some(notice) = message.attr("st_notify_activate").and_then(Notice::from_name)
             && !session.notices.contains(&notice)
         {
             session.notices.push(notice);
         }
-        if let Some(notice) = message.attr("st_notify_deactivate").and_then(Notice::named) {
+        if let Some(notice) = message.attr("st_notify_deactivate").and_then(Notice::from_name) {
             session.notices.retain(|known| *known != notice);
         }
     }

@@ -1,168 +1,203 @@
-//! What fence agents say of themselves, asked once and kept by agent.
+//! Queries the metadata of fence agents and caches their capabilities (FENCE-12).
+//!
+//! An agent is queried when its first device is registered. Commands and searches for its devices
+//! wait for the result, and a failed query is retried.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use agents::fence::{Definition, Traits, can};
+use agents::fence::{AgentCapabilities, Definition, can};
 use agents::standard::output_of;
 use pcmk_types::codes::ReturnCode;
 use sansio::Now;
 use sansio::edge::{ChildEvent, Level};
 
 use super::device::is_watchdog_agent;
-use super::{Engine, Runs, Wake};
+use super::{ChildPurpose, Engine, Timer};
 
-/// How long an agent may take to describe itself.
-const TIMEOUT_MS: u64 = 10_000;
-/// One that cannot is asked again after this long, then after twice that, and so on.
-const AGAIN: Duration = Duration::from_secs(10);
-const AGAIN_MAX: Duration = Duration::from_secs(160);
+/// The timeout of an agent's `metadata` action.
+const QUERY_TIMEOUT_MS: u64 = 10_000;
+/// The delay before the first retry of a failed query. It doubles with each further failure.
+const RETRY_DELAY: Duration = Duration::from_secs(10);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(160);
 /// How many lines of each of an agent's outputs are logged, and how many characters of each line.
-const LINES_MAX: usize = 100;
-const LINE_MAX: usize = 1000;
+const MAX_LOGGED_LINES: usize = 100;
+const MAX_LOGGED_LINE_CHARS: usize = 1000;
 
-/// What is known of an agent.
+/// The state of one agent's metadata. `retry_delay` applies if the latest query fails or has
+/// failed.
 #[derive(Clone, Debug)]
-enum Known {
+enum MetadataState {
     /// A metadata query is running; `is_retry` if an earlier one failed.
-    Asked {
-        pause: Duration,
+    Querying {
+        retry_delay: Duration,
         is_retry: bool,
     },
-    Said(Arc<Traits>),
-    /// It could not be asked: nothing is believed of it until it says so.
-    Silent {
-        pause: Duration,
+    Loaded(Arc<AgentCapabilities>),
+    /// The query failed. Until a retry succeeds, the agent has only [`assumed_capabilities`].
+    Failed {
+        retry_delay: Duration,
         timed_out: bool,
     },
 }
 
-/// All agents of registered devices.
+/// The capabilities of fence agents, by agent name.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Agents {
-    known: BTreeMap<String, Known>,
+pub(super) struct CapabilityCache {
+    states: BTreeMap<String, MetadataState>,
 }
 
-impl Agents {
+impl CapabilityCache {
     /// The capabilities of a device's agent; `None` until its first metadata query has completed.
-    pub(super) fn traits(&self, device: &Definition) -> Option<Arc<Traits>> {
+    pub(super) fn capabilities(&self, device: &Definition) -> Option<Arc<AgentCapabilities>> {
         if is_watchdog_agent(&device.agent) {
-            return Some(Arc::new(Traits::of_watchdog()));
+            return Some(Arc::new(AgentCapabilities::watchdog()));
         }
-        match self.known.get(&device.agent)? {
-            Known::Said(traits) => Some(Arc::clone(traits)),
-            Known::Silent { .. } | Known::Asked { is_retry: true, .. } => {
-                Some(Arc::new(assumed_traits(device)))
+        match self.states.get(&device.agent)? {
+            MetadataState::Loaded(capabilities) => Some(Arc::clone(capabilities)),
+            MetadataState::Failed { .. } | MetadataState::Querying { is_retry: true, .. } => {
+                Some(Arc::new(assumed_capabilities(device)))
             }
-            Known::Asked { is_retry: false, .. } => None,
+            MetadataState::Querying { is_retry: false, .. } => None,
         }
     }
 
-    /// As [`Agents::traits`], but `None` during a retry too. New work waits for its result.
-    pub(super) fn settled(&self, device: &Definition) -> Option<Arc<Traits>> {
-        let is_asked = matches!(self.known.get(&device.agent), Some(Known::Asked { .. }));
-        self.traits(device).filter(|_| !is_asked)
+    /// Like [`CapabilityCache::capabilities`], but also `None` during a retry, so that new commands
+    /// and searches wait for its result.
+    pub(super) fn settled_capabilities(
+        &self,
+        device: &Definition,
+    ) -> Option<Arc<AgentCapabilities>> {
+        let is_querying =
+            matches!(self.states.get(&device.agent), Some(MetadataState::Querying { .. }));
+        self.capabilities(device).filter(|_| !is_querying)
     }
 }
 
 /// [FENCE-12] A node that has just booted must be unfenced even if it is too busy to get the
 /// metadata in time. Only the target may try that, because agents such as fence_scsi act locally.
-fn assumed_traits(device: &Definition) -> Traits {
+fn assumed_capabilities(device: &Definition) -> AgentCapabilities {
     match device.unfences {
-        true => Traits { can: can::ON, on_target: vec!["on".into()], ..Traits::default() },
-        false => Traits::default(),
+        true => AgentCapabilities {
+            support: can::ON,
+            on_target_actions: vec!["on".into()],
+            ..AgentCapabilities::default()
+        },
+        false => AgentCapabilities::default(),
     }
 }
 
 impl Engine {
-    /// Sees to it that an agent's description is there, or comes.
-    pub(super) fn want_agent(&mut self, agent: &str) {
+    /// Queries an agent's metadata, unless it is known or a query or retry is pending.
+    pub(super) fn ensure_metadata(&mut self, agent: &str) {
         // A failed query is not repeated while the agent has no device, so it may be due now.
-        if !is_watchdog_agent(agent) && !self.alarms.is_armed(&Wake::Agent(agent.to_owned())) {
-            self.ask_agent(agent);
+        if !is_watchdog_agent(agent)
+            && !self.timers.is_armed(&Timer::MetadataRetry(agent.to_owned()))
+        {
+            self.query_metadata(agent);
         }
     }
 
     /// Repeats failed metadata queries now. An agent that was installed or repaired since its last
     /// query would otherwise turn a reboot into an off. Agents that hang keep to their timer.
-    pub(super) fn retry_agents(&mut self) {
+    pub(super) fn retry_failed_metadata(&mut self) {
         let used = self.devices.values().map(|device| &device.def.agent);
         let has_failed = |agent: &&String| {
-            matches!(self.agents.known.get(*agent), Some(Known::Silent { timed_out: false, .. }))
+            matches!(
+                self.metadata.states.get(*agent),
+                Some(MetadataState::Failed { timed_out: false, .. })
+            )
         };
         for agent in used.filter(has_failed).cloned().collect::<Vec<_>>() {
-            self.ask_agent(&agent);
+            self.query_metadata(&agent);
         }
     }
 
-    /// Asks an agent what it is.
-    pub(super) fn ask_agent(&mut self, agent: &str) {
-        let (pause, is_retry) = match self.agents.known.get(agent) {
-            Some(Known::Silent { pause, .. }) => ((*pause * 2).min(AGAIN_MAX), true),
-            Some(Known::Said(_) | Known::Asked { .. }) => return,
-            None => (AGAIN, false),
+    /// Runs an agent's `metadata` action, unless it has succeeded before or is running.
+    pub(super) fn query_metadata(&mut self, agent: &str) {
+        let (retry_delay, is_retry) = match self.metadata.states.get(agent) {
+            Some(MetadataState::Failed { retry_delay, .. }) => {
+                ((*retry_delay * 2).min(MAX_RETRY_DELAY), true)
+            }
+            Some(MetadataState::Loaded(_) | MetadataState::Querying { .. }) => return,
+            None => (RETRY_DELAY, false),
         };
-        self.agents.known.insert(agent.to_owned(), Known::Asked { pause, is_retry });
+        self.metadata
+            .states
+            .insert(agent.to_owned(), MetadataState::Querying { retry_delay, is_retry });
         let input = b"action=metadata\n".to_vec();
-        self.spawn(Runs::Metadata(agent.to_owned()), agent, input, Vec::new(), TIMEOUT_MS);
+        self.spawn(
+            ChildPurpose::Metadata(agent.to_owned()),
+            agent,
+            input,
+            Vec::new(),
+            QUERY_TIMEOUT_MS,
+        );
     }
 
-    /// An agent has described itself, or could not.
-    pub(super) fn described(&mut self, now: Now, agent: &str, event: &ChildEvent) {
-        let Some(Known::Asked { pause, .. }) = self.agents.known.get(agent) else { return };
-        let pause = *pause;
-        let known = match described(event) {
-            Ok((traits, repair)) => {
+    /// Stores the result of a metadata query, and resumes the searches and commands that waited for
+    /// it.
+    pub(super) fn on_metadata_result(&mut self, now: Now, agent: &str, event: &ChildEvent) {
+        let Some(MetadataState::Querying { retry_delay, .. }) = self.metadata.states.get(agent)
+        else {
+            return;
+        };
+        let retry_delay = *retry_delay;
+        let known = match parse_query_result(event) {
+            Ok((capabilities, repair)) => {
                 if let Some(what) = repair {
                     let text = format!("Metadata of fencing agent {agent} was repaired: {what}");
                     self.log(Level::Warning, text);
                 }
-                Known::Said(Arc::new(traits))
+                MetadataState::Loaded(Arc::new(capabilities))
             }
             Err(why) => {
                 let text = format!("Could not retrieve metadata for fencing agent {agent}: {why}");
                 self.log(Level::Error, text);
-                self.log_output(agent, event, false);
+                self.log_agent_output(agent, event, false);
                 if self.devices.values().any(|device| device.def.agent == agent) {
-                    self.alarms.arm(Wake::Agent(agent.to_owned()), now.mono + pause);
+                    self.timers.arm(Timer::MetadataRetry(agent.to_owned()), now.mono + retry_delay);
                 }
-                Known::Silent { pause, timed_out: matches!(event, ChildEvent::TimedOut { .. }) }
+                MetadataState::Failed {
+                    retry_delay,
+                    timed_out: matches!(event, ChildEvent::TimedOut { .. }),
+                }
             }
         };
-        self.agents.known.insert(agent.to_owned(), known);
-        let with_it = self.devices.iter().filter(|(_, device)| device.def.agent == agent);
-        for id in with_it.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
-            self.announce(&id);
-            self.look_again(now, &id);
-            self.pump(now, &id);
+        self.metadata.states.insert(agent.to_owned(), known);
+        let its_devices = self.devices.iter().filter(|(_, device)| device.def.agent == agent);
+        for id in its_devices.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
+            self.log_device_requirements(&id);
+            self.resume_searches(now, &id);
+            self.start_ready_commands(now, &id);
         }
     }
 
     /// Logs an agent's stderr, and its stdout if `with_stdout`. Many agents print the reason
     /// for a failure to stdout.
-    pub(super) fn log_output(&mut self, agent: &str, event: &ChildEvent, with_stdout: bool) {
-        let Some(said) = output_of(event) else { return };
-        let stdout = with_stdout.then_some(("stdout", &said.stdout));
-        for (stream, bytes) in stdout.into_iter().chain([("stderr", &said.stderr)]) {
+    pub(super) fn log_agent_output(&mut self, agent: &str, event: &ChildEvent, with_stdout: bool) {
+        let Some(output) = output_of(event) else { return };
+        let stdout = with_stdout.then_some(("stdout", &output.stdout));
+        for (stream, bytes) in stdout.into_iter().chain([("stderr", &output.stderr)]) {
             let text = String::from_utf8_lossy(bytes);
-            for line in text.lines().filter(|line| !line.trim().is_empty()).take(LINES_MAX) {
+            for line in text.lines().filter(|line| !line.trim().is_empty()).take(MAX_LOGGED_LINES) {
                 let line: String =
-                    line.chars().filter(|c| !c.is_control()).take(LINE_MAX).collect();
-                self.log(Level::Warning, format!("{agent}[{}] {stream}: [ {line} ]", said.pid));
+                    line.chars().filter(|c| !c.is_control()).take(MAX_LOGGED_LINE_CHARS).collect();
+                self.log(Level::Warning, format!("{agent}[{}] {stream}: [ {line} ]", output.pid));
             }
         }
     }
 
-    /// What a device's agent wants to be known for.
-    pub(super) fn announce(&mut self, id: &str) {
+    /// Logs whether a device requires unfencing, and which of its actions must run on the target.
+    pub(super) fn log_device_requirements(&mut self, id: &str) {
         let Some(device) = self.devices.get(id) else { return };
-        let Some(traits) = self.agents.traits(&device.def) else { return };
-        if device.is_required(&traits, "on") {
+        let Some(capabilities) = self.metadata.capabilities(&device.def) else { return };
+        if device.is_required(&capabilities, "on") {
             self.log(Level::Info, format!("Fencing device '{id}' requires unfencing"));
         }
-        if !traits.on_target.is_empty() {
-            let actions = traits.on_target.join(" ");
+        if !capabilities.on_target_actions.is_empty() {
+            let actions = capabilities.on_target_actions.join(" ");
             let text = format!(
                 "Fencing device '{id}' requires actions ({actions}) to be executed on target"
             );
@@ -171,7 +206,9 @@ impl Engine {
     }
 }
 
-fn described(event: &ChildEvent) -> Result<(Traits, Option<&'static str>), String> {
+fn parse_query_result(
+    event: &ChildEvent,
+) -> Result<(AgentCapabilities, Option<&'static str>), String> {
     let ChildEvent::Exited { code: 0, said } = event else {
         return Err(match event {
             ChildEvent::Exited { code, .. } => format!("the agent exited with status {code}"),
@@ -188,5 +225,5 @@ fn described(event: &ChildEvent) -> Result<(Traits, Option<&'static str>), Strin
             ChildEvent::NoSecret { why } => why.clone(),
         });
     };
-    Traits::parse(&said.stdout).map_err(|why| why.to_string())
+    AgentCapabilities::parse(&said.stdout).map_err(|why| why.to_string())
 }

@@ -1,8 +1,8 @@
-//! Answers and notifications, as clients and peers read them.
+//! Builds the replies to clients and peers, and the notifications for subscribed clients.
 
 use std::collections::VecDeque;
 
-use agents::fence::{Traits, remapped};
+use agents::fence::{AgentCapabilities, effective_action};
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::{Message, SERVICE, Verdict, integer, options};
 
@@ -11,29 +11,30 @@ use super::device::{Device, is_fencing};
 use super::search::Search;
 use super::{Deed, Engine};
 
-/// What clients can ask to be told of.
+/// The kinds of notification to which a client can subscribe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Notice=NotificationKind"]
 pub enum Notice {
-    /// A node was fenced, or could not be.
+    /// A fencing operation has succeeded or failed.
     Fence,
-    /// The history has changed.
+    /// The fencing history has changed.
     History,
-    /// Peers have been asked for their history.
+    /// A synchronization of the history between the peers was requested.
     HistorySynced,
-    /// A device was registered.
+    /// A client has requested the registration of a device.
     DeviceAdded,
-    /// A device was removed.
+    /// A client has requested the removal of a device.
     DeviceRemoved,
-    /// A level of the topology was registered.
+    /// A topology level was added by a client or from the CIB, or was rejected.
     LevelAdded,
-    /// One was removed.
+    /// A client has requested the removal of a topology level.
     LevelRemoved,
     /// A remote node that is connected here must lose its connection, so that its watchdog fires.
     Disconnect,
 }
 
-/// Writes what a notification is about below its element.
-type Fill<'a> = dyn Fn(&mut Message, ha_xml::NodeId) + 'a;
+/// Writes a notification's payload into the given element of the message.
+type PayloadWriter<'a> = dyn Fn(&mut Message, ha_xml::NodeId) + 'a;
 
 impl Notice {
     const NAMES: [(&'static str, Self); 8] = [
@@ -47,184 +48,199 @@ impl Notice {
         (pcmk_proto::fencer::NOTIFY_DISCONNECT, Self::Disconnect),
     ];
 
-    /// By its name in requests.
-    pub fn named(name: &str) -> Option<Self> {
-        Self::NAMES.iter().find(|(known, _)| *known == name).map(|(_, notice)| *notice)
+    /// Looks up the name that clients use to subscribe, such as `st_notify_fence`.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::NAMES.iter().find(|(known, _)| *known == name).map(|(_, kind)| *kind)
     }
 
-    /// Its name in notifications.
+    /// The name in the `subt` attribute of a notification.
     pub fn name(self) -> &'static str {
-        Self::NAMES.iter().find(|(_, notice)| *notice == self).map_or("", |(name, _)| name)
+        Self::NAMES.iter().find(|(_, kind)| *kind == self).map_or("", |(name, _)| name)
     }
 }
 
-/// Who has asked, and what an answer repeats of the request.
+/// The sender of a request, and the attributes of the request that its reply repeats.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Asker {
+pub(super) struct Requester {
+    /// The request type (`st_op`).
     pub(super) op: Option<String>,
-    pub(super) call: Option<String>,
+    pub(super) call_id: Option<String>,
+    /// The bits of [`options`].
     pub(super) options: i32,
-    /// The client's id, on its own node.
-    pub(super) client: String,
+    /// The ID that the client has on its own node.
+    pub(super) client_id: String,
     pub(super) client_name: Option<String>,
-    /// The node that the client is on, where it was said.
+    /// The node that the client is connected to, if the request names it.
     pub(super) client_node: Option<String>,
-    /// The operation that it is about.
-    pub(super) operation: Option<String>,
-    /// The peer that handed the request on.
+    /// The ID of the fencing operation that the request belongs to.
+    pub(super) operation_id: Option<String>,
+    /// The peer that sent the request, or `None` for a local client.
     pub(super) peer: Option<String>,
 }
 
-impl Asker {
-    pub(super) fn of(node: NodeRef<'_>) -> Self {
+impl Requester {
+    pub(super) fn from_request(node: NodeRef<'_>) -> Self {
         let attr = |name: &str| node.attr(name).map(str::to_owned);
         Self {
             op: attr("st_op"),
-            call: attr("st_callid"),
+            call_id: attr("st_callid"),
             options: node.attr("st_callopt").and_then(integer).unwrap_or(0),
-            client: attr("st_clientid").unwrap_or_default(),
+            client_id: attr("st_clientid").unwrap_or_default(),
             client_name: attr("st_clientname"),
             client_node: attr("st_clientnode"),
-            operation: attr("st_remote_op"),
+            operation_id: attr("st_remote_op"),
             peer: attr("src"),
         }
     }
 
-    /// For logs.
+    /// The client's name for log messages, or its ID if it has no name.
     pub(super) fn label(&self) -> &str {
-        self.client_name.as_deref().unwrap_or(&self.client)
+        self.client_name.as_deref().unwrap_or(&self.client_id)
     }
 
-    /// The answer to its request, without data.
-    pub(super) fn reply(&self, verdict: &Verdict) -> Message {
+    /// Builds a reply to the request that holds only the result.
+    pub(super) fn reply(&self, result: &Verdict) -> Message {
         let mut reply = Message::new("st-reply");
         reply.set("st_origin", "fencer").set("t", SERVICE);
         let root = reply.root();
-        verdict.write(&mut reply, root);
-        reply.set_some("st_op", self.op.as_deref()).set_some("st_callid", self.call.as_deref());
-        reply.set("st_clientid", &self.client);
+        result.write(&mut reply, root);
+        reply.set_some("st_op", self.op.as_deref()).set_some("st_callid", self.call_id.as_deref());
+        reply.set("st_clientid", &self.client_id);
         reply.set_some("st_clientname", self.client_name.as_deref());
-        reply.set_some("st_remote_op", self.operation.as_deref());
+        reply.set_some("st_remote_op", self.operation_id.as_deref());
         reply.set_number("st_callopt", self.options);
         reply
     }
 }
 
 impl Engine {
-    /// Sends an answer to whoever asked.
-    pub(super) fn answer(&mut self, asker: &Asker, reply: &Message) {
+    /// Sends a reply to the peer that sent the request, or else to the local client.
+    pub(super) fn send_reply(&mut self, requester: &Requester, reply: &Message) {
         let text = reply.text();
-        self.out.push(match &asker.peer {
+        self.out.push(match &requester.peer {
             Some(peer) => Deed::Send { to: Some(peer.clone()), text },
             None => Deed::Answer {
-                client: asker.client.clone(),
-                sync: asker.options & options::SYNC != 0,
+                client: requester.client_id.clone(),
+                sync: requester.options & options::SYNC != 0,
                 text,
             },
         });
     }
 
-    /// Tells clients that want to know.
-    pub(super) fn notify(&mut self, notice: Notice, verdict: &Verdict, data: Option<&Fill<'_>>) {
+    /// Notifies the local clients that have subscribed to `kind`.
+    pub(super) fn notify(
+        &mut self,
+        kind: Notice,
+        result: &Verdict,
+        data: Option<&PayloadWriter<'_>>,
+    ) {
         let mut message = Message::new("notify");
-        message.set("t", "st_notify").set("subt", notice.name()).set("st_op", notice.name());
+        message.set("t", "st_notify").set("subt", kind.name()).set("st_op", kind.name());
         let root = message.root();
-        verdict.write(&mut message, root);
-        if let Some(fill) = data {
+        result.write(&mut message, root);
+        if let Some(write_payload) = data {
             let wrapper = message.add(root, "st_calldata");
-            let data = message.add(wrapper, notice.name());
-            fill(&mut message, data);
+            let data = message.add(wrapper, kind.name());
+            write_payload(&mut message, data);
         }
-        self.out.push(Deed::Notify { notice, text: message.text() });
+        self.out.push(Deed::Notify { notice: kind, text: message.text() });
     }
 
-    /// The history has changed.
     pub(super) fn notify_history(&mut self) {
         self.notify(Notice::History, &Verdict::ok(), None);
     }
 
-    /// A device or level has come or gone, or was to.
-    pub(super) fn notify_change(&mut self, notice: Notice, verdict: &Verdict, what: &str) {
-        let fill = |message: &mut Message, node| message.set_of(node, "st_device_id", what);
-        self.notify(notice, verdict, Some(&fill));
+    /// Notifies clients of an attempt to add or remove the device or level named `subject`.
+    pub(super) fn notify_change(&mut self, kind: Notice, result: &Verdict, subject: &str) {
+        let write_payload =
+            |message: &mut Message, node| message.set_of(node, "st_device_id", subject);
+        self.notify(kind, result, Some(&write_payload));
     }
 
-    /// Answers a command. Where the target itself has asked, it cannot hear, and everybody is
-    /// told in its place.
-    pub(super) fn answer_command(
+    /// Reports the result of a command to its requester.
+    ///
+    /// If the requester is the fencer of the target, it may have lost power and cannot broadcast
+    /// the final result. This node then broadcasts the result in its place (FENCE-9).
+    pub(super) fn reply_to_command(
         &mut self,
-        asker: &Asker,
+        requester: &Requester,
         command: &Command,
-        verdict: &Verdict,
+        result: &Verdict,
         merged: bool,
     ) {
         let mut reply = Message::new("st-reply");
         reply.set("st_origin", "fencer").set("t", SERVICE);
-        reply.set_some("st_op", asker.op.as_deref());
+        reply.set_some("st_op", requester.op.as_deref());
         reply.set_some("st_device_id", command.device.as_deref());
-        reply.set_some("st_remote_op", asker.operation.as_deref());
-        reply.set("st_clientid", &asker.client);
-        reply.set_some("st_clientname", asker.client_name.as_deref());
+        reply.set_some("st_remote_op", requester.operation_id.as_deref());
+        reply.set("st_clientid", &requester.client_id);
+        reply.set_some("st_clientname", requester.client_name.as_deref());
         reply.set_some("st_target", command.target.as_deref());
-        reply.set_some("st_device_action", asker.op.as_deref());
-        reply.set_some("st_origin", asker.peer.as_deref());
-        reply.set_some("st_callid", asker.call.as_deref()).set_number("st_callopt", asker.options);
+        reply.set_some("st_device_action", requester.op.as_deref());
+        reply.set_some("st_origin", requester.peer.as_deref());
+        reply
+            .set_some("st_callid", requester.call_id.as_deref())
+            .set_number("st_callopt", requester.options);
         let root = reply.root();
-        verdict.write(&mut reply, root);
+        result.write(&mut reply, root);
         if merged {
             reply.set("st_op_merged", "true");
         }
-        let for_itself = asker.peer.as_deref().zip(command.target.as_deref());
-        let for_itself = for_itself.is_some_and(|(a, b)| a.eq_ignore_ascii_case(b));
-        if is_fencing(&command.action) && for_itself && !self.is_part(command) {
+        let is_from_target = requester.peer.as_deref().zip(command.target.as_deref());
+        let is_from_target = is_from_target.is_some_and(|(a, b)| a.eq_ignore_ascii_case(b));
+        if is_fencing(&command.action) && is_from_target && !self.is_part_of_level(command) {
             reply.set("subt", "broadcast").set("st_op", "st_notify");
             return self.out.push(Deed::Send { to: None, text: reply.text() });
         }
-        self.answer(asker, &reply);
+        self.send_reply(requester, &reply);
         if self.settings.alone && command.target.is_some() {
-            self.notify_alone(asker, command, verdict);
+            self.notify_stand_alone(requester, command, result);
         }
     }
 
-    /// Whether the target loses its power only when others do their work, too: then it is
-    /// there to be told.
-    fn is_part(&self, command: &Command) -> bool {
+    /// Whether the command's device is one of several in a topology level of the target. Its
+    /// success alone does not fence the target, so it must not be broadcast as the final result.
+    /// The target still has power, and can receive the reply.
+    fn is_part_of_level(&self, command: &Command) -> bool {
         let (Some(target), Some(device)) = (&command.target, &command.device) else { return false };
-        let levels = self.topology.of(target, self.settings.matches, &self.nodes.attributes);
+        let levels =
+            self.topology.levels_for(target, self.settings.matches, &self.nodes.attributes);
         let mut levels = levels.into_iter().flat_map(std::collections::BTreeMap::values);
         levels.any(|devices| devices.len() > 1 && devices.contains(device))
     }
 
-    /// Without peers nobody broadcasts a result.
-    fn notify_alone(&mut self, asker: &Asker, command: &Command, verdict: &Verdict) {
-        let fill = |message: &mut Message, node| {
-            verdict.write(message, node);
+    /// Notifies clients of a command's result in stand-alone mode, where there is no operation
+    /// whose final result would cause the notification.
+    fn notify_stand_alone(&mut self, requester: &Requester, command: &Command, result: &Verdict) {
+        let write_payload = |message: &mut Message, node| {
+            result.write(message, node);
             let some = |value: &Option<String>| value.clone().unwrap_or_default();
             for (name, value) in [
                 ("st_target", some(&command.target)),
                 ("st_device_action", command.action.clone()),
-                ("st_op", some(&asker.op)),
+                ("st_op", some(&requester.op)),
                 ("st_delegate", "localhost".to_owned()),
                 ("st_device_id", some(&command.device)),
-                ("st_remote_op", some(&asker.operation)),
-                ("st_origin", asker.client.clone()),
+                ("st_remote_op", some(&requester.operation_id)),
+                ("st_origin", requester.client_id.clone()),
             ] {
                 message.set_of(node, name, &value);
             }
         };
-        self.notify(Notice::Fence, verdict, Some(&fill));
+        self.notify(Notice::Fence, result, Some(&write_payload));
         self.notify_history();
     }
 
-    /// Tells which devices of this node can do what was asked for, and how.
-    pub(super) fn tell_devices(
+    /// Answers a query with the local devices that can execute its action, and with their timeouts
+    /// and delays.
+    pub(super) fn reply_to_query(
         &mut self,
-        asker: &Asker,
+        requester: &Requester,
         search: &Search,
         capable: &VecDeque<String>,
-        on_itself: bool,
+        allows_self_fencing: bool,
     ) {
-        let mut reply = asker.reply(&Verdict::ok());
+        let mut reply = requester.reply(&Verdict::ok());
         let wrapper = reply.add(reply.root(), "st_calldata");
         let list = reply.add(wrapper, "devices");
         if let Some(target) = &search.target {
@@ -233,50 +249,61 @@ impl Engine {
         let mut count = 0;
         for id in capable {
             let Some(device) = self.devices.get(id) else { continue };
-            let Some(traits) = self.agents.traits(&device.def) else { continue };
+            let Some(capabilities) = self.metadata.capabilities(&device.def) else { continue };
             count += 1;
             let node = reply.add(list, "st_device_id");
-            let mut row = Row { message: &mut reply, node, device, traits: &traits };
-            row.describe();
+            let mut writer =
+                DeviceWriter { message: &mut reply, node, device, capabilities: &capabilities };
+            writer.write_identity();
             let action = search.action.as_deref().unwrap_or_default();
             let Some(target) = search.target.as_deref() else {
-                row.action(remapped(&traits, action), None);
-                row.parameters();
+                writer.write_action(effective_action(&capabilities, action), None);
+                writer.write_parameters();
                 continue;
             };
-            let allowed = |action, on_itself| self.may_here(id, action, target, on_itself);
-            row.action(remapped(&traits, action), Some(target));
+            let allowed = |action, allows_self_fencing| {
+                self.may_execute(id, action, target, allows_self_fencing)
+            };
+            writer.write_action(effective_action(&capabilities, action), Some(target));
             if action == "reboot" {
-                // It may become an off and an on: all three are told.
-                row.disallow(allowed(remapped(&traits, action), on_itself));
-                for (action, on_itself) in [("off", on_itself), ("on", false)] {
-                    let node = row.message.add(node, "st_device_action");
-                    row.message.set_of(node, "id", action);
-                    let mut row = Row { message: row.message, node, device, traits: &traits };
-                    row.action(action, Some(target));
-                    row.disallow(allowed(action, on_itself));
+                // A topology can remap the reboot to `off` and `on`, so describe all three actions.
+                writer.write_allowed(allowed(
+                    effective_action(&capabilities, action),
+                    allows_self_fencing,
+                ));
+                for (action, allows_self_fencing) in [("off", allows_self_fencing), ("on", false)] {
+                    let node = writer.message.add(node, "st_device_action");
+                    writer.message.set_of(node, "id", action);
+                    let mut writer = DeviceWriter {
+                        message: writer.message,
+                        node,
+                        device,
+                        capabilities: &capabilities,
+                    };
+                    writer.write_action(action, Some(target));
+                    writer.write_allowed(allowed(action, allows_self_fencing));
                 }
             }
         }
         reply.set_of(list, "st-available-devices", &count.to_string());
-        self.answer(asker, &reply);
+        self.send_reply(requester, &reply);
     }
 }
 
-/// One device in an answer.
-struct Row<'a> {
+/// Writes the element for one device, or for one of its actions, in a query reply.
+struct DeviceWriter<'a> {
     message: &'a mut Message,
     node: ha_xml::NodeId,
     device: &'a Device,
-    traits: &'a Traits,
+    capabilities: &'a AgentCapabilities,
 }
 
-impl Row<'_> {
+impl DeviceWriter<'_> {
     fn set(&mut self, name: &str, value: &str) {
         self.message.set_of(self.node, name, value);
     }
 
-    fn describe(&mut self) {
+    fn write_identity(&mut self) {
         let device = self.device;
         self.set("id", &device.def.id);
         if let Some(namespace) = &device.def.namespace {
@@ -284,17 +311,18 @@ impl Row<'_> {
         }
         self.set("agent", &device.def.agent);
         self.set("st_monitor_verified", if device.verified { "1" } else { "0" });
-        self.set("st_device_support_flags", &self.traits.can.to_string());
+        self.set("st_device_support_flags", &self.capabilities.support.to_string());
     }
 
-    fn action(&mut self, action: &str, target: Option<&str>) {
-        if self.device.is_required(self.traits, action) {
+    /// Writes whether the device is required for `action`, and the action's timeout and delays.
+    fn write_action(&mut self, action: &str, target: Option<&str>) {
+        if self.device.is_required(self.capabilities, action) {
             self.set("st_required", "1");
         }
-        if let Some(timeout_s) = self.device.own_timeout_s(self.traits, action) {
+        if let Some(timeout_s) = self.device.action_timeout_s(self.capabilities, action) {
             self.set("st_action_timeout", &timeout_s.to_string());
         }
-        let delay = self.device.delay_s(action, target);
+        let delay = self.device.delay(action, target);
         for (name, value) in [("st_delay_max", delay.max_s), ("st_delay_base", delay.base_s)] {
             if value > 0 {
                 self.set(name, &value.to_string());
@@ -302,14 +330,14 @@ impl Row<'_> {
         }
     }
 
-    fn disallow(&mut self, allowed: bool) {
+    fn write_allowed(&mut self, allowed: bool) {
         if !allowed {
             self.set("st_action_disallowed", "true");
         }
     }
 
-    /// Without a target the parameters are wanted.
-    fn parameters(&mut self) {
+    /// Lists the device's parameters, which only a query without a target receives.
+    fn write_parameters(&mut self) {
         let list = self.message.add(self.node, "attributes");
         for (name, value) in &self.device.def.params {
             self.message.set_of(list, name, value);

@@ -1,10 +1,10 @@
 //! Warnings about device parameters whose values have no effect.
 
-use agents::fence::{Traits, entries};
+use agents::fence::{AgentCapabilities, split_entries};
 use pcmk_types::interval::{interval_ms_or_zero, milliseconds};
 use pcmk_types::number::integer;
 
-use super::device::{Check, Device};
+use super::device::{Device, HostCheck};
 
 /// One log line for each invalid `pcmk_*` parameter of a device.
 pub(super) fn warnings(device: &Device) -> Vec<String> {
@@ -21,17 +21,17 @@ fn problem(device: &Device, name: &str, value: &str) -> Option<&'static str> {
     let delay_is_valid = |entry: &str| is_duration(entry.split_once(':').map_or(entry, |e| e.1));
     let (is_valid, problem) = match name.strip_prefix("pcmk_")? {
         "host_check" => (
-            !matches!(device.check(&Traits::default()), Check::Unknown(_)),
+            !matches!(device.host_check(&AgentCapabilities::default()), HostCheck::Invalid(_)),
             "the device fences no node; use static-list, dynamic-list, status or none",
         ),
         "host_map" => (
             // An escaped separator is part of a port, so such a map is not split here.
             value.contains('\\')
-                || entries(value).all(|entry| entry.matches([':', '=']).count() == 1),
+                || split_entries(value).all(|entry| entry.matches([':', '=']).count() == 1),
             "expected NODE:PORT entries separated by semicolons",
         ),
         "delay_base" => (
-            is_duration(value) || entries(value).all(delay_is_valid),
+            is_duration(value) || split_entries(value).all(delay_is_valid),
             "expected a duration, or NODE:DURATION entries separated by semicolons",
         ),
         "delay_max" => (is_duration(value), "expected a duration such as 10s"),

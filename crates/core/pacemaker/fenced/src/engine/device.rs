@@ -1,140 +1,153 @@
-//! A fence device: how it is configured, and what its agent says of itself.
+//! A registered fence device: its definition, the `pcmk_*` parameters that the fencer interprets,
+//! and its state on this node.
 
 use std::collections::{BTreeMap, VecDeque};
 
-use agents::fence::{Definition, Traits, can, entries, host_list, host_map, remapped};
+use agents::fence::{
+    AgentCapabilities, Definition, can, effective_action, parse_host_list, parse_host_map,
+    split_entries,
+};
 use pcmk_proto::fencer::integer;
 use pcmk_types::interval::interval_ms_or_zero;
 
 use super::command::CommandId;
 
-/// The device by which nodes end themselves.
+/// The ID of the device through which a node fences itself with its watchdog.
 pub const WATCHDOG: &str = "watchdog";
-/// Its agents, which are never run: the fencer knows what they say.
+/// The agent names of that device. The fencer implements their actions and never runs them.
 const WATCHDOG_AGENTS: [&str; 2] = ["fence_watchdog", "#watchdog"];
 
-/// How a device's targets are found out (`pcmk_host_check`).
+/// How the fencer determines a device's targets (`pcmk_host_check`, FENCE-13).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Check {
-    /// The configuration lists them.
-    Static,
-    /// The agent lists them.
-    Dynamic,
-    /// The agent is asked about one.
+pub(crate) enum HostCheck {
+    /// `static-list`: the nodes in `pcmk_host_list` and `pcmk_host_map`.
+    StaticList,
+    /// `dynamic-list`: the output of the agent's `list` action.
+    DynamicList,
+    /// `status`: the agent's `status` action is run for each target.
     Status,
-    /// It can fence all.
+    /// `none`: the device can fence every node.
     None,
-    /// A value that is none.
-    Unknown(String),
+    /// An invalid value. The device fences no node.
+    Invalid(String),
 }
 
-/// What an agent last listed, and when.
+/// The cached output of an agent's `list` action.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Listed {
+pub(crate) struct TargetList {
     pub(crate) targets: Vec<String>,
-    pub(crate) at_s: i64,
+    pub(crate) listed_at_s: i64,
 }
 
-/// A device.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Device {
     pub(crate) def: Definition,
     /// Names in `pcmk_host_list`.
-    pub(crate) hosts: Vec<String>,
-    /// Ports by names in lower case (`pcmk_host_map`).
-    aliases: BTreeMap<String, String>,
-    pub(crate) listed: Option<Listed>,
-    /// The agent cannot list, though nobody has said that it must.
-    pub(crate) falls_back: bool,
-    /// Something was heard of it since it was registered here.
+    pub(crate) host_list: Vec<String>,
+    /// The port of each node in `pcmk_host_map`, by lowercase node name.
+    host_map: BTreeMap<String, String>,
+    pub(crate) cached_targets: Option<TargetList>,
+    /// The agent's `list` action failed without a cached list, so the default host check is
+    /// `status`.
+    pub(crate) list_failed: bool,
+    /// A `monitor`, `list` or `status` action has succeeded on this node. Originators prefer
+    /// delegates with verified devices.
     pub(crate) verified: bool,
     pub(crate) from_cib: bool,
-    /// The executor or a tool has registered it: it is "started".
+    /// The executor or a tool has registered the device, which is what starting it means.
     pub(crate) from_client: bool,
-    /// What waits for it.
-    pub(crate) pending: VecDeque<CommandId>,
+    /// The commands that are waiting for their delay or for a free slot.
+    pub(crate) queue: VecDeque<CommandId>,
 }
 
 impl Device {
     pub(crate) fn new(def: Definition) -> Self {
         let param = |name: &str| def.params.get(name).map_or("", String::as_str);
-        let hosts = host_list(param("pcmk_host_list"));
-        let aliases = host_map(param("pcmk_host_map"));
-        Self { hosts, aliases, def, ..Self::default() }
+        let hosts = parse_host_list(param("pcmk_host_list"));
+        let aliases = parse_host_map(param("pcmk_host_map"));
+        Self { host_list: hosts, host_map: aliases, def, ..Self::default() }
     }
 
     pub(crate) fn param(&self, name: &str) -> Option<&str> {
         self.def.param(name)
     }
 
-    /// The agent's name for a target.
-    pub(crate) fn alias(&self, target: &str) -> Option<&str> {
-        self.aliases.get(&target.to_ascii_lowercase()).map(String::as_str)
+    /// The name by which the agent knows a target, if `pcmk_host_map` has one.
+    pub(crate) fn port_for(&self, target: &str) -> Option<&str> {
+        self.host_map.get(&target.to_ascii_lowercase()).map(String::as_str)
     }
 
-    pub(crate) fn check(&self, traits: &Traits) -> Check {
+    pub(crate) fn host_check(&self, capabilities: &AgentCapabilities) -> HostCheck {
         match self.param("pcmk_host_check") {
-            Some(word) => match word.to_ascii_lowercase().as_str() {
-                "static-list" => Check::Static,
-                "dynamic-list" => Check::Dynamic,
-                "status" => Check::Status,
-                "none" => Check::None,
-                _ => Check::Unknown(word.to_owned()),
+            Some(value) => match value.to_ascii_lowercase().as_str() {
+                "static-list" => HostCheck::StaticList,
+                "dynamic-list" => HostCheck::DynamicList,
+                "status" => HostCheck::Status,
+                "none" => HostCheck::None,
+                _ => HostCheck::Invalid(value.to_owned()),
             },
-            None if self.param("pcmk_host_list").is_some() => Check::Static,
-            None if self.param("pcmk_host_map").is_some() => Check::Static,
-            None if traits.has(can::LIST) && !self.falls_back => Check::Dynamic,
-            None if traits.has(can::STATUS) || self.falls_back => Check::Status,
-            None => Check::None,
+            None if self.param("pcmk_host_list").is_some() => HostCheck::StaticList,
+            None if self.param("pcmk_host_map").is_some() => HostCheck::StaticList,
+            None if capabilities.supports(can::LIST) && !self.list_failed => HostCheck::DynamicList,
+            None if capabilities.supports(can::STATUS) || self.list_failed => HostCheck::Status,
+            None => HostCheck::None,
         }
     }
 
-    /// Whether the configuration lists a target. What a port is called is no name of a
-    /// node: the reference takes it for one, and would fence the node behind the port.
-    pub(crate) fn lists(&self, target: &str) -> bool {
-        contains(&self.hosts, target) || self.alias(target).is_some()
+    /// [FENCE-8] Whether `pcmk_host_list` or `pcmk_host_map` names a target. A port in the map does
+    /// not count. Pacemaker takes it for a node name, and would fence the node behind that port.
+    pub(crate) fn lists_target(&self, target: &str) -> bool {
+        contains_ignore_case(&self.host_list, target) || self.port_for(target).is_some()
     }
 
-    /// Whether the action must be carried out by every such device for success.
-    pub(crate) fn is_required(&self, traits: &Traits, action: &str) -> bool {
-        action == "on" && (traits.automatic || self.def.unfences)
+    /// Whether an operation can succeed only if this device executes the action. That applies only
+    /// to unfencing (FENCE-2).
+    pub(crate) fn is_required(&self, capabilities: &AgentCapabilities, action: &str) -> bool {
+        action == "on" && (capabilities.automatic_unfencing || self.def.unfences)
     }
 
-    /// Whether a target is its to switch on, as far as that is known without its agent.
-    pub(crate) fn covers(&self, traits: &Traits, target: &str) -> bool {
-        match self.check(traits) {
-            Check::Static => self.lists(target),
-            Check::Dynamic => {
-                let name = self.alias(target).unwrap_or(target);
-                self.listed.as_ref().is_some_and(|listed| contains(&listed.targets, name))
+    /// Whether the device is known to be able to fence a target, without running its agent.
+    pub(crate) fn is_known_to_fence(&self, capabilities: &AgentCapabilities, target: &str) -> bool {
+        match self.host_check(capabilities) {
+            HostCheck::StaticList => self.lists_target(target),
+            HostCheck::DynamicList => {
+                let name = self.port_for(target).unwrap_or(target);
+                self.cached_targets
+                    .as_ref()
+                    .is_some_and(|listed| contains_ignore_case(&listed.targets, name))
             }
-            Check::None => true,
-            Check::Status | Check::Unknown(_) => false,
+            HostCheck::None => true,
+            HostCheck::Status | HostCheck::Invalid(_) => false,
         }
     }
 
-    /// `pcmk_ACTION_timeout` in seconds. A reboot that the agent cannot do is an off. A value
-    /// below one second counts as unset, because it would kill the agent as soon as it starts.
-    pub(crate) fn own_timeout_s(&self, traits: &Traits, action: &str) -> Option<i64> {
-        let action = remapped(traits, action);
+    /// `pcmk_ACTION_timeout` in seconds, where a reboot that the agent does not support is an
+    /// `off`. A value below one second counts as unset, because it would kill the agent as soon as
+    /// it starts.
+    pub(crate) fn action_timeout_s(
+        &self,
+        capabilities: &AgentCapabilities,
+        action: &str,
+    ) -> Option<i64> {
+        let action = effective_action(capabilities, action);
         let timeout_ms = interval_ms_or_zero(self.param(&format!("pcmk_{action}_timeout")));
         Some(i64::from(timeout_ms / 1000)).filter(|timeout_s| *timeout_s > 0)
     }
 
-    /// The least and the most that an action against a target is put off, in seconds.
-    pub(crate) fn delay_s(&self, action: &str, target: Option<&str>) -> Delay {
+    /// The configured delay of an action. Only fencing actions are delayed.
+    pub(crate) fn delay(&self, action: &str, target: Option<&str>) -> Delay {
         if !is_fencing(action) {
             return Delay::default();
         }
         let seconds = |value: Option<&str>| i64::from(interval_ms_or_zero(value) / 1000);
         let max_s = seconds(self.param("pcmk_delay_max"));
         let base = self.param("pcmk_delay_base").unwrap_or_default();
-        let base_s = seconds(Some(for_target(base, target)));
+        let base_s = seconds(Some(delay_for_target(base, target)));
         Delay { base_s, max_s }
     }
 
-    /// How many actions it can do at once; nothing: any number.
-    pub(crate) fn limit(&self) -> Option<usize> {
+    /// How many commands may run at once (`pcmk_action_limit`), or `None` for no limit.
+    pub(crate) fn action_limit(&self) -> Option<usize> {
         match self.param("pcmk_action_limit").and_then(integer) {
             None | Some(0) => Some(1),
             Some(limit) => usize::try_from(limit).ok(),
@@ -142,14 +155,14 @@ impl Device {
     }
 }
 
-/// How long an action is put off.
+/// The bounds of a device's random delay: `pcmk_delay_base` and `pcmk_delay_max`. 0 means unset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Delay {
     pub(crate) base_s: i64,
     pub(crate) max_s: i64,
 }
 
-/// Whether an action takes a node's power.
+/// Whether an action fences its target. Unfencing (`on`) does not.
 pub(crate) fn is_fencing(action: &str) -> bool {
     matches!(action, "off" | "reboot" | "poweroff")
 }
@@ -158,23 +171,25 @@ pub(crate) fn is_watchdog_agent(agent: &str) -> bool {
     WATCHDOG_AGENTS.contains(&agent)
 }
 
-/// Whether a list has a name, whatever its case.
-pub(crate) fn contains(list: &[String], name: &str) -> bool {
+pub(crate) fn contains_ignore_case(list: &[String], name: &str) -> bool {
     list.iter().any(|known| known.eq_ignore_ascii_case(name))
 }
 
 /// The delay of a target in `pcmk_delay_base`. In `5s;node1:10s`, `node1` also matches the target
 /// `node1.example.com`, and the entry without a name is for all other targets.
-fn for_target<'a>(value: &'a str, target: Option<&str>) -> &'a str {
+fn delay_for_target<'a>(value: &'a str, target: Option<&str>) -> &'a str {
     if !value.contains(':') {
         return value;
     }
     let named = |wanted: &str| {
-        let mut pairs = entries(value).filter_map(|entry| entry.split_once(':'));
+        let mut pairs = split_entries(value).filter_map(|entry| entry.split_once(':'));
         pairs.find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, delay)| delay)
     };
-    let own = target.and_then(|target| named(target).or_else(|| named(target.split_once('.')?.0)));
-    own.or_else(|| entries(value).next().filter(|entry| !entry.contains(':'))).unwrap_or_default()
+    let specific =
+        target.and_then(|target| named(target).or_else(|| named(target.split_once('.')?.0)));
+    specific
+        .or_else(|| split_entries(value).next().filter(|entry| !entry.contains(':')))
+        .unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -194,40 +209,46 @@ mod tests {
     #[test]
     fn which_check_is_made() {
         let check = |params: &[(&str, &str)], can| {
-            device(params).check(&Traits { can, ..Traits::default() })
+            device(params)
+                .host_check(&AgentCapabilities { support: can, ..AgentCapabilities::default() })
         };
         let all = can::LIST | can::STATUS;
-        assert_eq!(check(&[("pcmk_host_list", "n1")], all), Check::Static);
-        assert_eq!(check(&[("pcmk_host_map", "n1:1")], all), Check::Static);
+        assert_eq!(check(&[("pcmk_host_list", "n1")], all), HostCheck::StaticList);
+        assert_eq!(check(&[("pcmk_host_map", "n1:1")], all), HostCheck::StaticList);
         assert_eq!(
             check(&[("pcmk_host_list", "n1"), ("pcmk_host_check", "none")], all),
-            Check::None
+            HostCheck::None
         );
-        assert_eq!(check(&[], all), Check::Dynamic);
-        assert_eq!(check(&[], can::STATUS), Check::Status);
-        assert_eq!(check(&[], 0), Check::None);
-        assert_eq!(check(&[("pcmk_host_check", "x")], 0), Check::Unknown("x".into()));
+        assert_eq!(check(&[], all), HostCheck::DynamicList);
+        assert_eq!(check(&[], can::STATUS), HostCheck::Status);
+        assert_eq!(check(&[], 0), HostCheck::None);
+        assert_eq!(check(&[("pcmk_host_check", "x")], 0), HostCheck::Invalid("x".into()));
     }
 
     #[test]
     fn ports_are_no_nodes() {
         let device = device(&[("pcmk_host_map", "N1:n2;c\\:d=5 ;bad;=x")]);
-        assert_eq!((device.alias("n1"), device.alias("c:d")), (Some("n2"), Some("5")));
-        assert!(device.lists("n1") && !device.lists("n2") && !device.lists("bad"));
+        assert_eq!((device.port_for("n1"), device.port_for("c:d")), (Some("n2"), Some("5")));
+        assert!(
+            device.lists_target("n1") && !device.lists_target("n2") && !device.lists_target("bad")
+        );
     }
 
     #[test]
     fn configured_lists_lose_no_node() {
         let listed = device(&[("pcmk_host_list", "n1,n2.invalid variable-db")]);
-        assert_eq!(listed.hosts, ["n1", "n2.invalid", "variable-db"]);
+        assert_eq!(listed.host_list, ["n1", "n2.invalid", "variable-db"]);
         let mapped = device(&[("pcmk_host_map", "n1:1;\r\nn2:2\nn3:3")]);
-        assert_eq!(["n1", "n2", "n3"].map(|n| mapped.alias(n)), [Some("1"), Some("2"), Some("3")]);
+        assert_eq!(
+            ["n1", "n2", "n3"].map(|n| mapped.port_for(n)),
+            [Some("1"), Some("2"), Some("3")]
+        );
     }
 
     #[test]
     fn delays_of_the_device_and_of_a_target() {
         let delay = |device: &Device, action, target| {
-            let Delay { base_s, max_s } = device.delay_s(action, Some(target));
+            let Delay { base_s, max_s } = device.delay(action, Some(target));
             (base_s, max_s)
         };
         let plain = device(&[("pcmk_delay_base", "5s"), ("pcmk_delay_max", "PT1M")]);
@@ -244,11 +265,19 @@ mod tests {
 
     #[test]
     fn limits_and_timeouts() {
-        let limit = |value| device(&[("pcmk_action_limit", value)]).limit();
-        assert_eq!((device(&[]).limit(), limit("0"), limit("x")), (Some(1), Some(1), Some(1)));
+        let limit = |value| device(&[("pcmk_action_limit", value)]).action_limit();
+        assert_eq!(
+            (device(&[]).action_limit(), limit("0"), limit("x")),
+            (Some(1), Some(1), Some(1))
+        );
         assert_eq!((limit("3"), limit("-1")), (Some(3), None));
         let device = device(&[("pcmk_off_timeout", "90s"), ("pcmk_reboot_timeout", "bad")]);
-        let timeout = |can| device.own_timeout_s(&Traits { can, ..Traits::default() }, "reboot");
+        let timeout = |can| {
+            device.action_timeout_s(
+                &AgentCapabilities { support: can, ..AgentCapabilities::default() },
+                "reboot",
+            )
+        };
         assert_eq!((timeout(0), timeout(can::REBOOT)), (Some(90), None));
     }
 }

@@ -1,4 +1,5 @@
-//! The history: every operation that is known, shared between nodes.
+//! The fencing history, which is the table of all known operations: client queries, cleanup,
+//! synchronization between peers, and size limits (FENCE-23).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,16 +13,17 @@ use sansio::edge::Level;
 
 use super::answers::Notice;
 use super::operation::{Operation, State};
-use super::{Deed, Engine, seconds};
+use super::{Deed, Engine, epoch_s};
 
-/// More than these are cut to half of them, the newest staying.
-const MOST: usize = 500;
-/// Operations of each peer that are known and have not ended.
-const OPEN_MAX: usize = 500;
+/// The limit of completed operations. When it is exceeded, only the newest half is kept.
+const MAX_COMPLETED: usize = 500;
+/// The limit of pending operations that are recorded for each peer.
+const MAX_PENDING_PER_PEER: usize = 500;
 
 impl Engine {
-    /// A request about the history; what it is answered with, if that is more than success.
-    pub(super) fn history(
+    /// Handles an `st_fence_history` request, which queries, cleans up or synchronizes the history.
+    /// Returns the history for a query.
+    pub(super) fn on_history_request(
         &mut self,
         now: Now,
         from_peer: Option<&str>,
@@ -29,35 +31,35 @@ impl Engine {
         flags: i32,
     ) -> Option<Message> {
         let target = message.with("st_target").and_then(|node| node.attr("st_target"));
-        let target = target.map(|target| self.name_of(target, flags & options::NUMBER != 0));
-        let of_client = message.attr("st_callid").is_some();
+        let target = target.map(|target| self.resolve_target(target, flags & options::NUMBER != 0));
+        let is_from_client = message.attr("st_callid").is_some();
         if flags & options::CLEANUP != 0 {
-            if of_client {
-                // It is carried out when it comes back, here as everywhere.
-                self.send_history(options::CLEANUP, target.as_deref(), None);
+            if is_from_client {
+                // Every node, including this one, cleans up when the broadcast is delivered.
+                self.broadcast_history(options::CLEANUP, target.as_deref(), None);
             } else {
-                self.forget(target.as_deref());
+                self.clean_up_history(target.as_deref());
             }
             return None;
         }
         if flags & options::BROADCAST == 0 {
-            return Some(self.whole_history(target.as_deref(), false));
+            return Some(self.history_for(target.as_deref(), false));
         }
         self.notify(Notice::HistorySynced, &Verdict::ok(), None);
-        if of_client {
-            let all = self.whole_history(None, true);
-            self.send_history(options::BROADCAST, None, Some(&all));
-        } else if from_peer.is_some_and(|peer| !self.is_own(peer)) {
+        if is_from_client {
+            let all = self.history_for(None, true);
+            self.broadcast_history(options::BROADCAST, None, Some(&all));
+        } else if from_peer.is_some_and(|peer| !self.is_local(peer)) {
             self.merge_history(now, from_peer, message);
         }
         None
     }
 
-    /// Sends what is known, or that it is to be forgotten, to all.
-    fn send_history(&mut self, what: i32, target: Option<&str>, history: Option<&Message>) {
+    /// Broadcasts a cleanup or synchronization request, as `flags` specifies.
+    fn broadcast_history(&mut self, flags: i32, target: Option<&str>, history: Option<&Message>) {
         let mut message = Message::new("stonith_command");
         message.set("t", SERVICE).set("subt", "broadcast").set("st_op", "st_fence_history");
-        message.set_number("st_callopt", what | options::NO_REPLY);
+        message.set_number("st_callopt", flags | options::NO_REPLY);
         let wrapper = message.add(message.root(), "st_calldata");
         let data = message.add(wrapper, "history");
         if let Some(target) = target {
@@ -69,105 +71,113 @@ impl Engine {
         self.out.push(Deed::Send { to: None, text: message.text() });
     }
 
-    /// Whether one more operation of a peer is kept before it has ended. Of one that is not, all
-    /// hear when it has succeeded.
-    pub(super) fn may_add_to_history(&mut self, peer: Option<&str>) -> bool {
-        let is_open = |operation: &&Operation| {
-            !operation.state.is_over() && operation.asker.peer.as_deref() == peer
+    /// Whether another pending operation of this peer may be recorded. An operation that is not
+    /// recorded is still added when its success is broadcast.
+    pub(super) fn has_history_room(&mut self, peer: Option<&str>) -> bool {
+        let is_pending = |operation: &&Operation| {
+            !operation.state.is_complete() && operation.requester.peer.as_deref() == peer
         };
-        let may = self.operations.values().filter(is_open).count() < OPEN_MAX;
-        if !may {
+        let has_room = self.operations.values().filter(is_pending).count() < MAX_PENDING_PER_PEER;
+        if !has_room {
             let peer = peer.unwrap_or_default();
             let text = format!(
                 "Not recording a fencing operation from {peer}: it has reached the limit of \
-                 {OPEN_MAX} pending operations"
+                 {MAX_PENDING_PER_PEER} pending operations"
             );
             self.log(Level::Info, text);
         }
-        may
+        has_room
     }
 
-    /// Operations that this node sees to.
-    pub(super) fn own_operations(&self) -> usize {
-        self.operations.values().filter(|operation| operation.is_under_way_here()).count()
+    /// The number of pending operations that this node coordinates.
+    pub(super) fn coordinated_operation_count(&self) -> usize {
+        self.operations.values().filter(|operation| operation.is_pending_here()).count()
     }
 
-    fn forget(&mut self, target: Option<&str>) {
-        let is_meant = |operation: &Operation| {
+    /// Removes the completed operations of one target, or of all targets.
+    fn clean_up_history(&mut self, target: Option<&str>) {
+        let matches_target = |operation: &Operation| {
             target.is_none_or(|target| {
                 operation.target.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(target))
             })
         };
-        self.operations.retain(|_, operation| !operation.state.is_over() || !is_meant(operation));
+        self.operations
+            .retain(|_, operation| !operation.state.is_complete() || !matches_target(operation));
         self.notify_history();
     }
 
-    /// What is known of a target, or of all; peers need the operations' ids.
-    fn whole_history(&self, target: Option<&str>, with_id: bool) -> Message {
-        let fits = |operation: &&Operation| {
+    /// The history of one target, or of all targets. Only peers need the operation IDs.
+    fn history_for(&self, target: Option<&str>, with_id: bool) -> Message {
+        let matches_target = |operation: &&Operation| {
             target.is_none_or(|target| {
                 operation.target.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(target))
             })
         };
-        history_of(self.operations.values().filter(fits), with_id)
+        history_message(self.operations.values().filter(matches_target), with_id)
     }
 
-    /// Takes over what a peer knows better, and tells all what is known better here.
+    /// Adopts the entries of a peer's history that are new here or have completed there, and
+    /// broadcasts the entries that the peer lacks. Such a response is marked as differential, and
+    /// gets no response itself.
     fn merge_history(&mut self, now: Now, from: Option<&str>, message: &Message) {
         let history = message.element("st_history");
-        let is_answer = history.is_some_and(|history| is_true(history.attr("st_differential")));
-        let theirs = history.into_iter().flat_map(NodeRef::elements);
-        let theirs: BTreeMap<Arc<str>, Operation> = theirs
-            .take(4 * MOST)
-            .filter_map(Operation::of_history)
+        let is_differential =
+            history.is_some_and(|history| is_true(history.attr("st_differential")));
+        let peer_entries = history.into_iter().flat_map(NodeRef::elements);
+        let peer_entries: BTreeMap<Arc<str>, Operation> = peer_entries
+            .take(4 * MAX_COMPLETED)
+            .filter_map(Operation::from_history)
             .map(|o| (Arc::clone(&o.id), o))
             .collect();
-        let better = |operation: &&Operation| {
-            let other = theirs.get(&operation.id);
-            other.is_none_or(|other| operation.state.is_over() && !other.state.is_over())
+        let is_newer_here = |operation: &&Operation| {
+            let other = peer_entries.get(&operation.id);
+            other.is_none_or(|other| operation.state.is_complete() && !other.state.is_complete())
         };
-        let more = if is_answer {
+        let response = if is_differential {
             None
         } else {
-            let better: Vec<&Operation> = self.operations.values().filter(better).collect();
-            (!better.is_empty()).then(|| history_of(better.into_iter(), true))
+            let is_newer_here: Vec<&Operation> =
+                self.operations.values().filter(is_newer_here).collect();
+            (!is_newer_here.is_empty()).then(|| history_message(is_newer_here.into_iter(), true))
         };
         let mut changed = false;
-        for (id, mut operation) in theirs {
+        for (id, mut operation) in peer_entries {
             let known = self.operations.get(&id);
-            let is_open = !operation.state.is_over();
-            // A peer takes an operation for failed when it loses the owner, which goes on with it.
+            let is_pending = !operation.state.is_complete();
+            // A peer marks an operation as failed when it loses the originator, which may still be
+            // executing it. The originator therefore keeps its own record.
             let is_outdated =
-                |known: &Operation| !known.state.is_over() && !known.is_under_way_here();
-            if known.is_none_or(|known| is_outdated(known) && !is_open) {
-                if is_open && !self.is_there(&operation.origin) {
-                    // Nobody sees to it any more.
+                |known: &Operation| !known.state.is_complete() && !known.is_pending_here();
+            if known.is_none_or(|known| is_outdated(known) && !is_pending) {
+                if is_pending && !self.is_there(&operation.originator) {
+                    // Its originator has left, so it would stay pending forever.
                     continue;
                 }
-                if is_open && !self.may_add_to_history(from) {
+                if is_pending && !self.has_history_room(from) {
                     break;
                 }
                 changed = true;
-                operation.asker.peer = from.map(str::to_owned);
-                self.take_over(now, operation);
+                operation.requester.peer = from.map(str::to_owned);
+                self.adopt_history_entry(now, operation);
             }
         }
         if changed {
             self.trim_history();
             self.notify_history();
         }
-        if let Some(mut more) = more {
-            more.set("st_differential", "true");
-            self.send_history(options::BROADCAST, None, Some(&more));
+        if let Some(mut response) = response {
+            response.set("st_differential", "true");
+            self.broadcast_history(options::BROADCAST, None, Some(&response));
         }
     }
 
-    /// An operation that a peer knows of. One of this node that is only known elsewhere is of
-    /// an earlier life, and nobody sees to it.
-    fn take_over(&mut self, now: Now, mut operation: Operation) {
+    /// Stores an entry of a peer's history. If it is a pending operation of this node that is
+    /// unknown here, an earlier incarnation of this fencer began it. It can never complete, so it
+    /// is marked as failed on all nodes.
+    fn adopt_history_entry(&mut self, now: Now, mut operation: Operation) {
         let id = Arc::clone(&operation.id);
-        let orphaned = !operation.state.is_over()
-            && self.is_own(&operation.origin)
+        let orphaned = !operation.state.is_complete()
+            && self.is_local(&operation.originator)
             && !self.operations.contains_key(&id);
         if orphaned {
             let text = format!(
@@ -175,9 +185,9 @@ impl Engine {
             );
             self.log(Level::Warning, text);
             operation.state = State::Failed;
-            operation.completed = (seconds(now), now.wall.0.rem_euclid(1_000_000_000));
+            operation.completed_at = (epoch_s(now), now.wall.0.rem_euclid(1_000_000_000));
             let reason = "Initiated by earlier fencer process and presumed failed";
-            operation.verdict = Verdict::invalid(ExitCode::EXPIRED, reason);
+            operation.result = Verdict::invalid(ExitCode::EXPIRED, reason);
         }
         self.operations.insert(Arc::clone(&id), operation);
         if orphaned {
@@ -185,36 +195,37 @@ impl Engine {
         }
     }
 
-    /// Keeps the history within its bounds. What has not ended stays, and does not drive out what
-    /// has: of that there are bounds of their own.
+    /// Drops the oldest completed operations if there are too many. Pending operations have their
+    /// own limits, so they are neither dropped nor counted.
     pub(super) fn trim_history(&mut self) {
-        let over = self.operations.values().filter(|operation| operation.is_past());
-        let mut over: Vec<((i64, i64), Arc<str>)> =
-            over.map(|operation| (operation.completed, Arc::clone(&operation.id))).collect();
-        if over.len() <= MOST {
+        let completed = self.operations.values().filter(|operation| operation.is_expendable());
+        let mut completed: Vec<((i64, i64), Arc<str>)> = completed
+            .map(|operation| (operation.completed_at, Arc::clone(&operation.id)))
+            .collect();
+        if completed.len() <= MAX_COMPLETED {
             return;
         }
-        over.sort();
-        let excess = over.len() - MOST / 2;
-        for (_, id) in over.into_iter().take(excess) {
+        completed.sort();
+        let excess = completed.len() - MAX_COMPLETED / 2;
+        for (_, id) in completed.into_iter().take(excess) {
             self.operations.remove(&id);
         }
     }
 }
 
-fn history_of<'a>(operations: impl Iterator<Item = &'a Operation>, with_id: bool) -> Message {
+fn history_message<'a>(operations: impl Iterator<Item = &'a Operation>, with_id: bool) -> Message {
     let mut history = Message::new("st_history");
     for operation in operations {
         let node = history.add(history.root(), "st_execute");
-        let (date, nsec) = operation.completed;
+        let (date, nsec) = operation.completed_at;
         let numbers = [date.to_string(), nsec.to_string(), (operation.state as i32).to_string()];
         for (name, value) in [
             ("st_remote_op", Some(&*operation.id).filter(|_| with_id)),
             ("st_target", operation.target.as_deref()),
             ("st_device_action", Some(&*operation.action)),
-            ("st_origin", Some(&*operation.origin)),
+            ("st_origin", Some(&*operation.originator)),
             ("st_delegate", operation.delegate.as_deref()),
-            ("st_clientname", operation.asker.client_name.as_deref()),
+            ("st_clientname", operation.requester.client_name.as_deref()),
             ("st_date", Some(&*numbers[0])),
             ("st_date_nsec", Some(&*numbers[1])),
             ("st_state", Some(&*numbers[2])),
@@ -223,7 +234,7 @@ fn history_of<'a>(operations: impl Iterator<Item = &'a Operation>, with_id: bool
                 history.set_of(node, name, value);
             }
         }
-        operation.verdict.write(&mut history, node);
+        operation.result.write(&mut history, node);
     }
     history
 }

@@ -1,20 +1,20 @@
-//! What a campaign can see of an engine.
+//! The names of the engine's states and timers, with which the simulator measures its coverage.
 
 use super::operation::State;
-use super::{Engine, Wake};
+use super::{Engine, Timer};
 
-impl Wake {
-    /// As [`Engine::TIMERS`] has it.
+impl Timer {
+    /// The timer's name in [`Engine::TIMERS`].
     pub(super) fn name(&self) -> &'static str {
         match self {
             Self::Delay(_) => "delay",
             Self::Retry(_) => "retry",
-            Self::Agent(_) => "agent",
+            Self::MetadataRetry(_) => "agent",
             Self::Query(_) => "query",
-            Self::Peer(_) => "peer",
+            Self::Delegate(_) => "peer",
             Self::Watchdog(_) => "watchdog",
             Self::Total(_) => "total",
-            Self::First => "first",
+            Self::FirstConfig => "first",
         }
     }
 }
@@ -24,19 +24,19 @@ impl Engine {
     pub const OPERATION_STATES: [&'static str; 5] =
         ["querying", "executing", "completed", "duplicate", "failed"];
 
-    /// What deadlines are for.
+    /// Every kind of timer.
     pub const TIMERS: [&'static str; 8] =
         ["delay", "retry", "agent", "query", "peer", "watchdog", "total", "first"];
 
-    /// The states in which operations are now, each once.
+    /// The distinct states of the operations that this node knows.
     pub fn operation_states(&self) -> impl Iterator<Item = &'static str> {
         let all = [State::Querying, State::Executing, State::Done, State::Duplicate, State::Failed];
-        let is_there = |state: &State| self.operations.values().any(|o| o.state == *state);
-        all.into_iter().filter(is_there).map(State::name)
+        let is_present = |state: &State| self.operations.values().any(|o| o.state == *state);
+        all.into_iter().filter(is_present).map(State::name)
     }
 
-    /// What the deadline was for that [`Engine::handle_timeout`] handled last.
+    /// The kind of timer that the latest call of [`Engine::handle_timeout`] handled.
     pub fn last_timer(&self) -> Option<&'static str> {
-        self.fired
+        self.last_timer
     }
 }

@@ -37,9 +37,9 @@ use pcmk_types::FeatureSet;
 use sansio::edge::{Child, ChildEvent, Level as LogLevel, Spawn};
 use sansio::{Mono, Now, Outbox, Rng};
 
-use self::answers::Asker;
-use crate::alarms::Alarms;
-use agents::Agents;
+use self::answers::Requester;
+use crate::alarms::Timers;
+use agents::CapabilityCache;
 use command::{Command, CommandId};
 use device::Device;
 use operation::Operation;
@@ -59,16 +59,19 @@ const OUTBOX: usize = 1 << 20;
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// This node's name.
+    #[deprecated = "later:own=node_name"]
     pub own: String,
     /// The process id, by which peers know requests that were handed on.
     pub pid: u32,
     /// There are no peers: everything is done here.
+    #[deprecated = "later:alone=stand_alone"]
     pub alone: bool,
     /// What agents find in their environment.
     pub environment: Vec<(String, String)>,
     /// Makes ids and random delays; no other life of any node has the same.
     pub seed: u64,
     /// How patterns of the topology are matched.
+    #[deprecated = "later:matches=pattern_matcher"]
     pub matches: Matches,
     /// `SBD_WATCHDOG_TIMEOUT` in milliseconds, if it is set.
     pub sbd_timeout_ms: Option<u64>,
@@ -87,6 +90,7 @@ pub struct Client {
 
 /// Something that the daemon around is to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Deed=EngineOutput"]
 pub enum Deed {
     /// Send a message to a peer, or to all, this one too.
     Send {
@@ -96,6 +100,7 @@ pub enum Deed {
         text: String,
     },
     /// Answer a client: as the response that it waits for, else as an event.
+    #[deprecated = "later:Answer=Reply"]
     Answer {
         /// Its id.
         client: String,
@@ -126,34 +131,35 @@ pub enum Deed {
 
 /// What a deadline is for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Wake {
+enum Timer {
     /// The delay before a command is over.
     Delay(CommandId),
     /// An agent that failed is tried again.
     Retry(CommandId),
     /// An agent is asked again what it is.
-    Agent(String),
+    MetadataRetry(String),
     /// Peers had time enough to say who can.
     Query(Arc<str>),
     /// A peer had time enough to do it.
-    Peer(Arc<str>),
+    Delegate(Arc<str>),
     /// The target's watchdog had time enough.
     Watchdog(Arc<str>),
     /// All together had time enough.
     Total(Arc<str>),
     /// The first configuration had time enough to come.
-    First,
+    FirstConfig,
 }
 
 /// Whose child it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Runs {
+enum ChildPurpose {
     Command(CommandId),
     Metadata(String),
 }
 
 /// What the CIB says that is asked for now and then.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Nodes=CibNodes"]
 pub struct Nodes {
     /// Names by number.
     pub names: BTreeMap<u32, String>,
@@ -171,7 +177,7 @@ pub struct Engine {
     nodes: Nodes,
     feature_set: FeatureSet,
     devices: BTreeMap<String, Device>,
-    agents: Agents,
+    metadata: CapabilityCache,
     topology: Topology,
     /// The levels of the CIB when it was last read.
     cib_levels: Vec<Level>,
@@ -185,17 +191,17 @@ pub struct Engine {
     /// the whole.
     knows_levels: bool,
     /// What was to be fenced before that.
-    early: Vec<(Asker, Message)>,
+    early: Vec<(Requester, Message)>,
     operations: BTreeMap<Arc<str>, Operation>,
-    children: BTreeMap<Child, Runs>,
+    children: BTreeMap<Child, ChildPurpose>,
     /// The last number that was given to a command, search or child.
-    last: u64,
+    last_id: u64,
     /// Results that were told to all.
-    broadcasts: i32,
+    broadcast_count: i32,
     rng: Rng,
-    alarms: Alarms<Wake>,
+    timers: Timers<Timer>,
     /// What the deadline was for that was handled last.
-    fired: Option<&'static str>,
+    last_timer: Option<&'static str>,
     out: Outbox<Deed>,
 }
 
@@ -208,7 +214,7 @@ impl Engine {
             nodes: Nodes::default(),
             feature_set: FeatureSet::DEFAULT,
             devices: BTreeMap::new(),
-            agents: Agents::default(),
+            metadata: CapabilityCache::default(),
             topology: Topology::default(),
             cib_levels: Vec::new(),
             watchdog: Watchdog::default(),
@@ -220,27 +226,30 @@ impl Engine {
             early: Vec::new(),
             operations: BTreeMap::new(),
             children: BTreeMap::new(),
-            last: 0,
-            broadcasts: 0,
+            last_id: 0,
+            broadcast_count: 0,
             rng: Rng::new(settings.seed),
-            alarms: Alarms::default(),
-            fired: None,
+            timers: Timers::default(),
+            last_timer: None,
             out: Outbox::with_bound(OUTBOX),
             settings,
         }
     }
 
     /// This node's name.
+    #[deprecated = "later:own=node_name"]
     pub fn own(&self) -> &str {
         &self.settings.own
     }
 
     /// A message of a client.
+    #[deprecated = "later:client=handle_client_message"]
     pub fn client(&mut self, now: Now, client: &Client, message: &Message) {
-        self.request(now, Some(client), message);
+        self.on_request(now, Some(client), message);
     }
 
     /// A message of a peer, also of this node.
+    #[deprecated = "later:peer=handle_peer_message"]
     pub fn peer(&mut self, now: Now, from: &str, mut message: Message) {
         message.set("src", from);
         match message.attr("st_op") {
@@ -249,12 +258,13 @@ impl Engine {
                 let text = format!("Dropping message from {from}: a name or ID is too long");
                 self.log(LogLevel::Warning, text);
             }
-            _ if message.element("st-reply").is_some() => self.replied(now, from, &message),
-            _ => self.request(now, None, &message),
+            _ if message.element("st-reply").is_some() => self.on_peer_reply(now, from, &message),
+            _ => self.on_request(now, None, &message),
         }
     }
 
     /// The fencers that are there now, this one too.
+    #[deprecated = "later:members=set_peers"]
     pub fn members(&mut self, now: Now, members: BTreeSet<String>) {
         let lost: Vec<String> = self.peers.difference(&members).cloned().collect();
         if lost.is_empty() && self.peers == members {
@@ -270,9 +280,9 @@ impl Engine {
         for name in lost {
             self.on_report(now, &name, None);
             self.watchdog.lost(now, &name);
-            self.peer_lost(now, &name);
+            self.on_peer_lost(now, &name);
         }
-        self.peers_changed(now);
+        self.on_peers_changed(now);
     }
 
     /// Sets the node names that the cluster layer knows, by node ID.
@@ -281,15 +291,17 @@ impl Engine {
     }
 
     /// Whether this node is one of a majority.
+    #[deprecated = "later:quorum=set_quorum"]
     pub fn quorum(&mut self, now: Now, quorate: bool) {
         self.watchdog.quorum(now, quorate);
     }
 
     /// What a child came to.
+    #[deprecated = "later:child=handle_child_event"]
     pub fn child(&mut self, now: Now, child: Child, event: &ChildEvent) {
         match self.children.remove(&child) {
-            Some(Runs::Command(id)) => self.agent_ended(now, id, event),
-            Some(Runs::Metadata(agent)) => self.described(now, &agent, event),
+            Some(ChildPurpose::Command(id)) => self.on_agent_exit(now, id, event),
+            Some(ChildPurpose::Metadata(agent)) => self.on_metadata_result(now, &agent, event),
             None => self.log(
                 LogLevel::Error,
                 format!("Ignoring result of unknown child process {}", child.0),
@@ -298,28 +310,29 @@ impl Engine {
     }
 
     /// The next thing to do.
+    #[deprecated = "later:poll=poll_output"]
     pub fn poll(&mut self) -> Option<Deed> {
         self.out.pop()
     }
 
     /// When [`Engine::handle_timeout`] wants to be called.
     pub fn poll_timeout(&self) -> Option<Mono> {
-        self.alarms.next()
+        self.timers.next_deadline()
     }
 
     /// Handles one due deadline.
     pub fn handle_timeout(&mut self, now: Now) {
-        let due = self.alarms.pop_due(now.mono);
-        self.fired = due.as_ref().map(Wake::name);
+        let due = self.timers.pop_due(now.mono);
+        self.last_timer = due.as_ref().map(Timer::name);
         match due {
-            Some(Wake::Delay(id)) => self.delay_over(now, id),
-            Some(Wake::Retry(id)) => self.try_again(now, id),
-            Some(Wake::Agent(agent)) => self.ask_agent(&agent),
-            Some(Wake::Query(id)) => self.query_timed_out(now, &id),
-            Some(Wake::Peer(id)) => self.peer_timed_out(now, &id),
-            Some(Wake::Watchdog(id)) => self.watchdog_had_time(now, &id),
-            Some(Wake::Total(id)) => self.operation_timed_out(now, &id),
-            Some(Wake::First) => self.configured(now, None),
+            Some(Timer::Delay(id)) => self.on_delay_expired(now, id),
+            Some(Timer::Retry(id)) => self.retry_command(now, id),
+            Some(Timer::MetadataRetry(agent)) => self.query_metadata(&agent),
+            Some(Timer::Query(id)) => self.on_query_timeout(now, &id),
+            Some(Timer::Delegate(id)) => self.on_delegate_timeout(now, &id),
+            Some(Timer::Watchdog(id)) => self.on_watchdog_timeout(now, &id),
+            Some(Timer::Total(id)) => self.on_total_timeout(now, &id),
+            Some(Timer::FirstConfig) => self.configured(now, None),
             None => {}
         }
     }
@@ -328,12 +341,12 @@ impl Engine {
         self.out.push(Deed::Log { level, text: text.into() });
     }
 
-    fn number(&mut self) -> u64 {
-        self.last += 1;
-        self.last
+    fn next_id(&mut self) -> u64 {
+        self.last_id += 1;
+        self.last_id
     }
 
-    fn is_own(&self, name: &str) -> bool {
+    fn is_local(&self, name: &str) -> bool {
         self.settings.own.eq_ignore_ascii_case(name)
     }
 
@@ -343,7 +356,7 @@ impl Engine {
     }
 
     /// The name of a node that a request names by its number.
-    fn name_of(&self, target: &str, by_number: bool) -> String {
+    fn resolve_target(&self, target: &str, by_number: bool) -> String {
         let number = by_number.then(|| target.trim().parse::<u32>().ok()).flatten();
         let name = number
             .and_then(|number| self.nodes.names.get(&number).or(self.peer_names.get(&number)));
@@ -352,17 +365,17 @@ impl Engine {
 }
 
 /// Seconds since 1970, for people.
-fn seconds(now: Now) -> i64 {
+fn epoch_s(now: Now) -> i64 {
     now.wall.0.div_euclid(1_000_000_000)
 }
 
 /// A span of seconds that is none below zero.
-fn span(seconds: i64) -> std::time::Duration {
+fn duration_s(seconds: i64) -> std::time::Duration {
     std::time::Duration::from_secs(u64::try_from(seconds).unwrap_or(0))
 }
 
 /// With a fifth more: for the way there and back.
-fn stretched(seconds: i64) -> i64 {
+fn with_margin(seconds: i64) -> i64 {
     seconds.saturating_mul(12) / 10
 }
 
@@ -372,6 +385,6 @@ fn targeting(target: Option<&str>) -> String {
 }
 
 /// `1 device`, `2 devices`.
-fn counted(count: usize, what: &str) -> String {
+fn pluralize(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }

@@ -1,4 +1,5 @@
-//! What clients and peers ask for.
+//! Dispatches the requests of clients and peers, and handles those that execute an agent or query
+//! the local devices.
 
 use std::sync::Arc;
 
@@ -8,134 +9,149 @@ use pcmk_types::codes::ExitCode;
 use sansio::edge::Level as LogLevel;
 use sansio::{Now, mutant};
 
-use super::answers::{Asker, Notice};
-use super::command::{Command, CommandId, Purpose};
+use super::answers::{Notice, Requester};
+use super::command::{Command, CommandId, CommandPurpose};
 use super::device::WATCHDOG;
 use super::operation::State;
-use super::search::{Search, Then};
+use super::search::{Search, SearchPurpose};
 use super::topology::{Level, Whom};
-use super::{Client, Deed, Engine, seconds, targeting};
+use super::{Client, Deed, Engine, epoch_s, targeting};
 
-/// Requests that may wait for the first configuration.
-const EARLY_MAX: usize = 100;
-/// Operations that this node sees to at the same time.
-const OPERATIONS_MAX: usize = 1_000;
-/// Questions for devices that may wait for their answers.
-const SEARCHES_MAX: usize = 2_000;
+/// The limit of fencing requests that wait for the first configuration.
+const MAX_DEFERRED_REQUESTS: usize = 100;
+/// The limit of pending operations that this node coordinates.
+const MAX_OPERATIONS: usize = 1_000;
+/// The limit of pending device queries.
+const MAX_SEARCHES: usize = 2_000;
 
-/// What becomes of a request at once.
-enum Answer {
-    /// This.
+/// The immediate outcome of handling a request.
+enum Response {
+    /// Reply with this result.
     Now(Verdict),
-    /// This, with data.
-    With(Message),
-    /// It will be answered when there is something to say.
-    Later,
-    /// Nobody waits for one.
-    Nothing,
+    /// Reply with success and this payload.
+    Data(Message),
+    /// The reply is sent when the command, search or operation completes.
+    Deferred,
+    /// The request gets no reply.
+    None,
 }
 
 impl Engine {
-    pub(super) fn request(&mut self, now: Now, client: Option<&Client>, message: &Message) {
-        let mut asker = Asker::of(message.node(message.root()));
+    pub(super) fn on_request(&mut self, now: Now, client: Option<&Client>, message: &Message) {
+        let mut requester = Requester::from_request(message.node(message.root()));
         if let Some(client) = client {
-            asker.client.clone_from(&client.id);
-            asker.client_name = Some(client.name.clone());
-            asker.client_node = Some(self.settings.own.clone());
-            asker.peer = None;
+            requester.client_id.clone_from(&client.id);
+            requester.client_name = Some(client.name.clone());
+            requester.client_node = Some(self.settings.own.clone());
+            requester.peer = None;
         }
         let report = message.with("st_device_id").and_then(WatchdogReport::read);
         if let Some(report) = report.filter(|_| client.is_some_and(|client| client.privileged)) {
             self.on_local_report(report);
         }
-        let op = asker.op.clone().unwrap_or_default();
+        let op = requester.op.clone().unwrap_or_default();
         let answer = match &*op {
-            "st_execute" => self.execute(now, &asker, message),
-            "st_query" => self.query(now, &asker, message),
-            "st_fence" => self.fence(now, client, &asker, message),
-            "st_relay" if client.is_none() => self.relayed(now, asker.clone(), message),
+            "st_execute" => self.on_execute_request(now, &requester, message),
+            "st_query" => self.on_query_request(now, &requester, message),
+            "st_fence" => self.on_fence_request(now, client, &requester, message),
+            "st_relay" if client.is_none() => {
+                self.on_relay_request(now, requester.clone(), message)
+            }
             "st_fence_history" => {
-                let from = asker.peer.clone();
-                match self.history(now, from.as_deref(), message, asker.options) {
-                    Some(history) => Answer::With(history),
-                    None if asker.options & options::NO_REPLY != 0 => Answer::Nothing,
-                    None => Answer::Now(Verdict::ok()),
+                let from = requester.peer.clone();
+                match self.on_history_request(now, from.as_deref(), message, requester.options) {
+                    Some(history) => Response::Data(history),
+                    None if requester.options & options::NO_REPLY != 0 => Response::None,
+                    None => Response::Now(Verdict::ok()),
                 }
             }
             "st_device_register" | "st_device_remove" | "st_level_add" | "st_level_remove" => {
-                Answer::Now(self.change(now, client, &op, message))
+                Response::Now(self.on_registry_request(now, client, &op, message))
             }
             "st_timeout_update" if client.is_none() => {
-                if let Some(call) = &asker.call {
-                    self.update_timeout(&asker.client, call, message.number("st_timeout").into());
+                if let Some(call) = &requester.call_id {
+                    self.update_timeout(
+                        &requester.client_id,
+                        call,
+                        message.number("st_timeout").into(),
+                    );
                 }
-                Answer::Nothing
+                Response::None
             }
             _ => {
-                self.log(LogLevel::Error, format!("Unknown request '{op}' from {}", asker.label()));
+                self.log(
+                    LogLevel::Error,
+                    format!("Unknown request '{op}' from {}", requester.label()),
+                );
                 let reason = format!("Unknown IPC request type '{op}' (bug?)");
-                Answer::Now(Verdict::invalid(ExitCode::PROTOCOL, reason))
+                Response::Now(Verdict::invalid(ExitCode::PROTOCOL, reason))
             }
         };
         match answer {
-            Answer::Later | Answer::Nothing => {}
-            Answer::Now(verdict) => self.answer(&asker, &asker.reply(&verdict)),
-            Answer::With(data) => {
-                let mut reply = asker.reply(&Verdict::ok());
+            Response::Deferred | Response::None => {}
+            Response::Now(result) => self.send_reply(&requester, &requester.reply(&result)),
+            Response::Data(data) => {
+                let mut reply = requester.reply(&Verdict::ok());
                 let wrapper = reply.add(reply.root(), "st_calldata");
                 reply.copy(wrapper, data.node(data.root()));
-                self.answer(&asker, &reply);
+                self.send_reply(&requester, &reply);
             }
         }
     }
 
-    /// An action of an agent, directly: monitor, list, status.
-    fn execute(&mut self, now: Now, asker: &Asker, message: &Message) -> Answer {
+    /// Handles `st_execute`, which runs an action such as `monitor`, `list` or `status` on one
+    /// local device.
+    fn on_execute_request(
+        &mut self,
+        now: Now,
+        requester: &Requester,
+        message: &Message,
+    ) -> Response {
         let device = message.with("st_device_id").and_then(|node| node.attr("st_device_id"));
         let node = message.with("st_device_action");
         let action = node.and_then(|node| node.attr("st_device_action"));
         let (Some(id), Some(action)) = (device, action) else {
-            return Answer::Now(Verdict::incomplete());
+            return Response::Now(Verdict::incomplete());
         };
         if id == WATCHDOG {
             match action {
                 _ if self.watchdog.timeout_ms == 0 => {
-                    return Answer::Now(no_device("Watchdog fence device not configured"));
+                    return Response::Now(no_device("Watchdog fence device not configured"));
                 }
-                "monitor" => return Answer::Now(Verdict::ok()),
+                "monitor" => return Response::Now(Verdict::ok()),
                 "list" => {
                     let lines = self.watchdog.nodes.iter().map(|node| format!("{node}\n"));
-                    let mut verdict = Verdict::ok();
-                    verdict.output = Some(lines.collect());
-                    return Answer::Now(verdict);
+                    let mut result = Verdict::ok();
+                    result.output = Some(lines.collect());
+                    return Response::Now(result);
                 }
                 _ => {}
             }
         }
         let Some(device) = self.devices.get(id) else {
-            return Answer::Now(no_device(&format!("'{id}' not found")));
+            return Response::Now(no_device(&format!("'{id}' not found")));
         };
         if action == "monitor" && !device.from_client {
-            // Only what was started can be looked after.
-            return Answer::Now(no_device(&format!("'{id}' not active")));
+            // A device can be monitored only where it has been started.
+            return Response::Now(no_device(&format!("'{id}' not active")));
         }
         let target = node.and_then(|node| node.attr("st_target"));
         if self.is_overloaded() {
-            return Answer::Now(too_many("commands"));
+            return Response::Now(too_many("commands"));
         }
-        let command = self.new_command(asker, message, action, target);
-        self.schedule(now, command, id);
-        Answer::Later
+        let command = self.new_command(requester, message, action, target);
+        self.queue_command(now, command, id);
+        Response::Deferred
     }
 
     fn new_command(
         &mut self,
-        asker: &Asker,
+        requester: &Requester,
         message: &Message,
         action: &str,
         target: Option<&str>,
     ) -> CommandId {
-        let mut command = Command::new(Purpose::Request(asker.clone()), action, target);
+        let mut command = Command::new(CommandPurpose::Request(requester.clone()), action, target);
         let timeout_s = message.number("st_timeout");
         if timeout_s > 0 {
             command.timeout_s = timeout_s.into();
@@ -144,214 +160,247 @@ impl Engine {
         self.add_command(command)
     }
 
-    /// Which devices can do it: asked by the owner of an operation, or by a tool.
-    fn query(&mut self, now: Now, asker: &Asker, message: &Message) -> Answer {
+    /// Handles `st_query`, with which an originator or a tool asks for the local devices that can
+    /// execute an action.
+    fn on_query_request(&mut self, now: Now, requester: &Requester, message: &Message) -> Response {
         let node = message.with("st_device_action");
-        if asker.peer.is_some() {
+        if requester.peer.is_some() {
             let (relay, target) = (message.attr("st_remote_op_relay"), message.attr("st_target"));
-            let relay = relay.filter(|_| target.is_some_and(|target| self.is_own(target)));
-            // Who was asked in our place has begun: its operation is the one that counts.
-            let may = self.may_add_to_history(asker.peer.as_deref());
-            let relay = relay.filter(|relay| self.may_replace_forwarded(relay, may));
-            let handed = relay.and_then(|relay| self.operations.remove(relay));
-            if let Some(node) = message.with("st_target").filter(|_| may) {
-                let id = self.record(now, asker.clone(), node, true);
+            let relay = relay.filter(|_| target.is_some_and(|target| self.is_local(target)));
+            // If this node relayed the request, the peer's operation replaces the local record of
+            // it.
+            let has_room = self.has_history_room(requester.peer.as_deref());
+            let relay = relay.filter(|relay| self.may_replace_relayed(relay, has_room));
+            let relayed = relay.and_then(|relay| self.operations.remove(relay));
+            if let Some(node) = message.with("st_target").filter(|_| has_room) {
+                let id = self.record_operation(now, requester.clone(), node, true);
                 let operation = id.and_then(|id| self.operations.get_mut(&id));
-                if let Some((operation, handed)) = operation.zip(handed) {
-                    operation.handed_to = handed.handed_to;
-                    operation.duplicates.extend(handed.duplicates);
+                if let Some((operation, relayed)) = operation.zip(relayed) {
+                    operation.relayed_to = relayed.relayed_to;
+                    operation.duplicates.extend(relayed.duplicates);
                 }
             }
         }
         let attr = |name: &str| node.and_then(|node| node.attr(name));
         if attr("st_device_id").is_some_and(|id| id.eq_ignore_ascii_case("manual_ack")) {
-            return Answer::Nothing;
+            return Response::None;
         }
         let target = attr("st_target")
-            .map(|target| self.name_of(target, asker.options & options::NUMBER != 0));
-        if self.searches.len() >= SEARCHES_MAX {
-            return Answer::Now(too_many("device queries"));
+            .map(|target| self.resolve_target(target, requester.options & options::NUMBER != 0));
+        if self.searches.len() >= MAX_SEARCHES {
+            return Response::Now(too_many("device queries"));
         }
-        let mut search =
-            Search::new(target.as_deref(), attr("st_device_action"), Then::Tell(asker.clone()));
+        let mut search = Search::new(
+            target.as_deref(),
+            attr("st_device_action"),
+            SearchPurpose::Query(requester.clone()),
+        );
         search.timeout_s = message.number("st_timeout").into();
-        search.on_itself = asker.options & options::SELF_FENCING != 0;
-        self.search(now, search);
-        Answer::Later
+        search.allows_self_fencing = requester.options & options::SELF_FENCING != 0;
+        self.start_search(now, search);
+        Response::Deferred
     }
 
-    /// [FENCE-30] Whether a peer's operation may take the place of the request that was forwarded
-    /// to it. The client gets its result only through one of the two records.
-    fn may_replace_forwarded(&self, id: &str, has_room: bool) -> bool {
+    /// [FENCE-30] Whether a peer's operation may replace this node's record of the request that it
+    /// relayed to that peer.
+    ///
+    /// The client gets its result only through one of the two records. The local one must therefore
+    /// stay if it has already failed and its result is still to be delivered, or if the history has
+    /// no room for the peer's operation.
+    fn may_replace_relayed(&self, id: &str, has_room: bool) -> bool {
         let is_pending =
-            self.operations.get(id).is_some_and(|operation| !operation.state.is_over());
+            self.operations.get(id).is_some_and(|operation| !operation.state.is_complete());
         (is_pending && (has_room || mutant::active("FENCE-30/weaken")))
             || mutant::active("FENCE-30/remove")
     }
 
-    /// A target is to be fenced: by this node, if a peer says so, else by whoever can best.
-    fn fence(
+    /// Handles `st_fence`. From a client, it begins an operation. From a peer, or in stand-alone
+    /// mode, it asks this node to execute the action.
+    fn on_fence_request(
         &mut self,
         now: Now,
         client: Option<&Client>,
-        asker: &Asker,
+        requester: &Requester,
         message: &Message,
-    ) -> Answer {
+    ) -> Response {
         let Some(client) = client.filter(|_| !self.settings.alone) else {
-            return self.fence_here(now, asker, message);
+            return self.execute_as_delegate(now, requester, message);
         };
-        if asker.options & options::CONFIRMED != 0 {
-            return match self.confirmed(now, asker.clone(), client.privileged, message) {
-                Ok(()) => Answer::Later,
-                Err(why) => Answer::Now(why),
+        if requester.options & options::CONFIRMED != 0 {
+            return match self.confirm_manually(now, requester.clone(), client.privileged, message) {
+                Ok(()) => Response::Deferred,
+                Err(why) => Response::Now(why),
             };
         }
         let Some(node) = message.with("st_target") else {
-            return Answer::Now(Verdict::incomplete());
+            return Response::Now(Verdict::incomplete());
         };
         let target = node.attr("st_target").unwrap_or_default();
         let action = node.attr("st_device_action").unwrap_or_default();
-        if !matches!(action, "on" | "off" | "reboot") || !is_name(target) {
+        if !matches!(action, "on" | "off" | "reboot") || !is_valid_target(target) {
             let reason = format!(
                 "Invalid fencing action '{}' or target '{}'",
                 printable(action),
                 printable(target)
             );
-            return Answer::Now(Verdict::invalid(ExitCode::INVALID_PARAM, reason));
+            return Response::Now(Verdict::invalid(ExitCode::INVALID_PARAM, reason));
         }
-        let target = self.name_of(target, asker.options & options::NUMBER != 0);
+        let target = self.resolve_target(target, requester.options & options::NUMBER != 0);
         let text =
             format!("Client {} wants to fence ({action}) {target} using any device", client.name);
         self.log(LogLevel::Notice, text);
         let tolerance_s = node.attr("st_tolerance").and_then(integer).unwrap_or(0);
-        if self.was_fenced(now, &target, action, tolerance_s.into()) {
-            return Answer::Now(Verdict::ok());
+        if self.was_fenced_recently(now, &target, action, tolerance_s.into()) {
+            return Response::Now(Verdict::ok());
         }
-        if self.is_own(&target)
-            && let Some(other) = self.peers.iter().find(|peer| !self.is_own(peer)).cloned()
+        if self.is_local(&target)
+            && let Some(other) = self.peers.iter().find(|peer| !self.is_local(peer)).cloned()
         {
-            return self.hand_on(now, asker, message, &other);
+            return self.relay_to_peer(now, requester, message, &other);
         }
-        self.begin_when_read(now, asker.clone(), message)
+        self.begin_or_defer(now, requester.clone(), message)
     }
 
-    /// [FENCE-25] What is to be fenced waits for the levels of its devices.
-    fn begin_when_read(&mut self, now: Now, asker: Asker, message: &Message) -> Answer {
+    /// [FENCE-25] Begins an operation, or defers it until the topology has been read. Without the
+    /// topology, switching off one of two power feeds would count as success.
+    fn begin_or_defer(&mut self, now: Now, requester: Requester, message: &Message) -> Response {
         if !self.knows_levels {
-            if self.early.len() >= EARLY_MAX {
+            if self.early.len() >= MAX_DEFERRED_REQUESTS {
                 let reason = "Too many requests are waiting for the fencer to read the CIB";
-                return Answer::Now(Verdict::failed(pcmk_types::ExecStatus::Error, reason));
+                return Response::Now(Verdict::failed(pcmk_types::ExecStatus::Error, reason));
             }
             let text = "Delaying fencing request until the CIB has been read";
             self.log(LogLevel::Notice, text);
-            self.early.push((asker, message.clone()));
-            return Answer::Later;
+            self.early.push((requester, message.clone()));
+            return Response::Deferred;
         }
-        if self.own_operations() >= OPERATIONS_MAX {
-            return Answer::Now(too_many("operations"));
+        if self.coordinated_operation_count() >= MAX_OPERATIONS {
+            return Response::Now(too_many("operations"));
         }
-        match self.begin_operation(now, asker, message) {
-            Ok(_) => Answer::Later,
-            Err(why) => Answer::Now(why),
+        match self.begin_operation(now, requester, message) {
+            Ok(_) => Response::Deferred,
+            Err(why) => Response::Now(why),
         }
     }
 
-    /// Whether the same was done a short time ago, which is as good for the client.
-    fn was_fenced(&mut self, now: Now, target: &str, action: &str, tolerance_s: i64) -> bool {
+    /// Whether the same action has succeeded on the target within the client's `--tolerance`.
+    fn was_fenced_recently(
+        &mut self,
+        now: Now,
+        target: &str,
+        action: &str,
+        tolerance_s: i64,
+    ) -> bool {
         let is_recent = |operation: &&super::operation::Operation| {
             operation.state == State::Done
                 && operation.action == action
                 && operation.target.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(target))
-                // A peer whose clock is ahead does not make it a short time for ever.
-                && operation.completed.0.abs_diff(seconds(now)) <= tolerance_s.unsigned_abs()
+                // The absolute difference keeps a timestamp from a peer's fast clock from staying
+                // recent.
+                && operation.completed_at.0.abs_diff(epoch_s(now)) <= tolerance_s.unsigned_abs()
         };
         let recent = self.operations.values().find(is_recent).filter(|_| tolerance_s > 0);
         let Some(recent) = recent else { return false };
         let text = format!(
             "Target {target} was fenced ({action}) less than {tolerance_s}s ago by {} on behalf of {}",
             recent.delegate.as_deref().unwrap_or("unknown node"),
-            recent.origin
+            recent.originator
         );
         self.log(LogLevel::Notice, text);
         true
     }
 
-    /// A node that is to fence itself has another one see to it: it could not tell the end.
-    fn hand_on(&mut self, now: Now, asker: &Asker, message: &Message, other: &str) -> Answer {
+    /// Relays a request to fence this node to a peer, because this node could not report the
+    /// result.
+    fn relay_to_peer(
+        &mut self,
+        now: Now,
+        requester: &Requester,
+        message: &Message,
+        other: &str,
+    ) -> Response {
         self.log(LogLevel::Notice, format!("Forwarding self-fencing request to {other}"));
         let Some(node) = message.with("st_target") else {
-            return Answer::Now(Verdict::incomplete());
+            return Response::Now(Verdict::incomplete());
         };
-        let Some(id) = self.record(now, asker.clone(), node, false) else {
-            return Answer::Now(Verdict::incomplete());
+        let Some(id) = self.record_operation(now, requester.clone(), node, false) else {
+            return Response::Now(Verdict::incomplete());
         };
         self.handed_on(&id, other);
         let mut relay = message.clone();
-        relay.set("st_op", "st_relay").set("st_clientid", &asker.client);
-        relay.set_some("st_clientname", asker.client_name.as_deref());
-        relay.set_some("st_clientnode", asker.client_node.as_deref()).set("st_remote_op", &id);
+        relay.set("st_op", "st_relay").set("st_clientid", &requester.client_id);
+        relay.set_some("st_clientname", requester.client_name.as_deref());
+        relay.set_some("st_clientnode", requester.client_node.as_deref()).set("st_remote_op", &id);
         self.out.push(Deed::Send { to: Some(other.to_owned()), text: relay.text() });
-        Answer::Later
+        Response::Deferred
     }
 
-    /// A peer is to fence itself and has asked us to see to it.
-    fn relayed(&mut self, now: Now, asker: Asker, message: &Message) -> Answer {
+    /// Handles `st_relay`, with which a peer asks this node to coordinate the peer's own fencing.
+    fn on_relay_request(&mut self, now: Now, requester: Requester, message: &Message) -> Response {
         let node = message.with("st_target");
         let attr = |name: &str| node.and_then(|node| node.attr(name)).unwrap_or_default();
         let text = format!(
             "Received forwarded fencing request from peer {} to fence ({}) peer {}",
-            asker.peer.as_deref().unwrap_or_default(),
+            requester.peer.as_deref().unwrap_or_default(),
             attr("st_device_action"),
             attr("st_target")
         );
         self.log(LogLevel::Notice, text);
-        self.begin_when_read(now, asker, message)
+        self.begin_or_defer(now, requester, message)
     }
 
-    /// The owner of an operation has chosen this node to do it.
-    fn fence_here(&mut self, now: Now, asker: &Asker, message: &Message) -> Answer {
+    /// Executes an action as the delegate: on the device that the request names, or else on the
+    /// capable local devices.
+    fn execute_as_delegate(
+        &mut self,
+        now: Now,
+        requester: &Requester,
+        message: &Message,
+    ) -> Response {
         let Some(node) = message.with("st_target") else {
-            return Answer::Now(Verdict::incomplete());
+            return Response::Now(Verdict::incomplete());
         };
         let target = node.attr("st_target").unwrap_or_default();
-        let target = self.name_of(target, asker.options & options::NUMBER != 0);
+        let target = self.resolve_target(target, requester.options & options::NUMBER != 0);
         if target.is_empty() {
-            return Answer::Now(no_device("No device configured for target ''"));
+            return Response::Now(no_device("No device configured for target ''"));
         }
-        let Some(action) = node.attr("st_device_action").filter(|_| is_name(&target)) else {
-            return Answer::Now(Verdict::incomplete());
+        let Some(action) = node.attr("st_device_action").filter(|_| is_valid_target(&target))
+        else {
+            return Response::Now(Verdict::incomplete());
         };
         let device = node.attr("st_device_id");
         if let Some(device) = device.filter(|device| !self.devices.contains_key(*device)) {
             let text = format!("Requested device '{device}' is not available");
             self.log(LogLevel::Error, text);
-            return Answer::Now(no_device(&format!("Requested device '{device}' not found")));
+            return Response::Now(no_device(&format!("Requested device '{device}' not found")));
         }
         if self.is_overloaded() {
-            return Answer::Now(too_many("commands"));
+            return Response::Now(too_many("commands"));
         }
-        let command = self.new_command(asker, message, action, Some(&target));
+        let command = self.new_command(requester, message, action, Some(&target));
         match device {
-            Some(device) => self.schedule(now, command, device),
+            Some(device) => self.queue_command(now, command, device),
             None => {
-                let mut search = Search::new(Some(&target), Some(action), Then::Do(command));
+                let mut search =
+                    Search::new(Some(&target), Some(action), SearchPurpose::Command(command));
                 search.timeout_s = message.number("st_timeout").into();
-                (search.on_itself, search.only_on) = (true, action == "on");
-                self.search(now, search);
+                (search.allows_self_fencing, search.needs_on_support) = (true, action == "on");
+                self.start_search(now, search);
             }
         }
         let text = format!(
             "Received request for '{action}' action{} from {}",
             targeting(Some(&target)),
-            asker.label()
+            requester.label()
         );
         self.log(LogLevel::Debug, text);
-        Answer::Later
+        Response::Deferred
     }
 
-    /// Devices and levels come and go by request. Who may not change the configuration has
-    /// to go through the CIB, where access control lists are.
-    fn change(
+    /// Handles a request to add or remove a device or level. Only privileged local clients may do
+    /// that. Others must change the CIB, where ACLs apply.
+    fn on_registry_request(
         &mut self,
         now: Now,
         client: Option<&Client>,
@@ -364,7 +413,7 @@ impl Engine {
         if let Some(level) = &mut level
             && self.settings.alone
         {
-            // There is no CIB that says which attributes nodes have.
+            // Without a CIB there are no node attributes, so such a target is invalid.
             level.whom.take_if(|whom| matches!(whom, Whom::Attribute(..)));
         }
         let device = message.element("st_device_id");
@@ -374,7 +423,7 @@ impl Engine {
         } else {
             id.clone()
         };
-        let verdict = match (op, level, device) {
+        let result = match (op, level, device) {
             _ if !may => {
                 let text = match client {
                     Some(Client { name, .. }) => {
@@ -396,8 +445,8 @@ impl Engine {
             }
             ("st_level_add", Some(level), _) => self.change_level(&level, true),
             ("st_level_remove", Some(level), _) => self.change_level(&level, false),
-            ("st_device_register", _, Some(node)) => match definition(node) {
-                Some(def) => match self.register(now, def, false) {
+            ("st_device_register", _, Some(node)) => match parse_definition(node) {
+                Some(def) => match self.register_device(now, def, false) {
                     Ok(()) => Verdict::ok(),
                     Err(why) => {
                         self.log(LogLevel::Error, why.clone());
@@ -407,26 +456,26 @@ impl Engine {
                 None => Verdict::incomplete(),
             },
             ("st_device_remove", _, Some(_)) => {
-                self.unregister(now, &id, false);
+                self.unregister_device(now, &id, false);
                 Verdict::ok()
             }
             _ => Verdict::incomplete(),
         };
-        if let Some(notice) = Notice::named(op) {
-            self.notify_change(notice, &verdict, &what);
+        if let Some(notice) = Notice::from_name(op) {
+            self.notify_change(notice, &result, &what);
         }
-        verdict
+        result
     }
 
     fn handed_on(&mut self, id: &Arc<str>, to: &str) {
         if let Some(operation) = self.operations.get_mut(id) {
-            operation.handed_to = Some(to.to_owned());
+            operation.relayed_to = Some(to.to_owned());
         }
     }
 }
 
-/// A device as a client registers it.
-fn definition(node: ha_xml::NodeRef<'_>) -> Option<Definition> {
+/// Parses the device in a registration request. Returns `None` if it lacks an ID or an agent.
+fn parse_definition(node: ha_xml::NodeRef<'_>) -> Option<Definition> {
     let mut params: Parameters = node
         .child("attributes")
         .into_iter()
@@ -459,8 +508,9 @@ fn no_device(reason: &str) -> Verdict {
     Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason)
 }
 
-/// Whether agents can be told a target: they read lines.
-fn is_name(target: &str) -> bool {
+/// Whether a target can be passed to an agent. Agents read one parameter from each line, so a
+/// control character could inject another parameter.
+fn is_valid_target(target: &str) -> bool {
     !target.is_empty() && target.len() <= 1024 && !target.chars().any(char::is_control)
 }
 

@@ -1,7 +1,7 @@
-//! Searches: which devices of this node can do something to a target.
+//! Searches for the local devices that can execute an action on a target (FENCE-13).
 //!
-//! Some know by their configuration, others must be asked; an answer is given when all
-//! are known.
+//! A static host list gives the answer at once. For other devices, the search runs the agent's
+//! `list` or `status` action. It completes when the answer is known for every device.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -10,195 +10,217 @@ use pcmk_proto::fencer::{Verdict, options};
 use sansio::Now;
 use sansio::edge::Level;
 
-use super::answers::Asker;
-use super::command::{Command, CommandId, Purpose};
-use super::device::{Check, Listed, contains};
-use super::{Engine, counted, seconds, spawn};
+use super::answers::Requester;
+use super::command::{Command, CommandId, CommandPurpose};
+use super::device::{HostCheck, TargetList, contains_ignore_case};
+use super::{Engine, epoch_s, pluralize, spawn};
 
-/// How long a list of targets is believed, in seconds.
-const LIST_AGE_S: i64 = 60;
-/// What a status that is no error says: the target is on, or off.
-const KNOWN: [i32; 2] = [0, 2];
-/// The agent does not know the target.
-const NOT_ITS: i32 = 1;
+/// How long the output of an agent's `list` action is cached.
+const LIST_CACHE_S: i64 = 60;
+/// The exit statuses of `status` that mean that the target is on or off, so the device controls it.
+const STATUS_ON_OR_OFF: [i32; 2] = [0, 2];
+/// The exit status of `status` that means that the agent does not know the target.
+const STATUS_UNKNOWN_TARGET: i32 = 1;
 
-/// A search, by its number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SearchId(pub(super) u64);
 
-/// What is done with its result.
+/// What a search's result is used for.
 #[derive(Clone, Debug)]
-pub(super) enum Then {
-    /// Somebody is told.
-    Tell(Asker),
-    /// One of them does it.
-    Do(CommandId),
+pub(super) enum SearchPurpose {
+    /// The devices are listed in the reply to a query.
+    Query(Requester),
+    /// The devices execute a command that names none.
+    Command(CommandId),
 }
 
-/// See the module's header.
+/// A pending search. Without a target, it matches every device.
 #[derive(Clone, Debug)]
 pub(super) struct Search {
     pub(super) target: Option<String>,
     pub(super) action: Option<String>,
-    /// For each device that must be asked, in seconds.
+    /// The timeout of each `list` or `status` action, or 0 for the default.
     pub(super) timeout_s: i64,
-    /// Whether this node may do it to itself.
-    pub(super) on_itself: bool,
-    /// Devices that cannot switch on do not count.
-    pub(super) only_on: bool,
-    /// Devices whose agents are not known yet.
-    unknown: BTreeSet<String>,
-    /// Devices that have been asked.
-    asked: BTreeSet<String>,
+    /// Whether this node may execute the action if it is the target.
+    pub(super) allows_self_fencing: bool,
+    /// Whether devices that do not support `on` are excluded.
+    pub(super) needs_on_support: bool,
+    /// The devices that have not been checked yet, because their agent's metadata is being queried.
+    awaiting_metadata: BTreeSet<String>,
+    /// The devices whose `list` or `status` action is pending.
+    awaiting_agent: BTreeSet<String>,
     capable: BTreeSet<String>,
-    pub(super) then: Then,
+    pub(super) purpose: SearchPurpose,
 }
 
 impl Search {
-    pub(super) fn new(target: Option<&str>, action: Option<&str>, then: Then) -> Self {
+    pub(super) fn new(target: Option<&str>, action: Option<&str>, then: SearchPurpose) -> Self {
         Self {
             target: target.map(str::to_owned),
             action: action.map(str::to_owned),
             timeout_s: 0,
-            on_itself: false,
-            only_on: false,
-            unknown: BTreeSet::new(),
-            asked: BTreeSet::new(),
+            allows_self_fencing: false,
+            needs_on_support: false,
+            awaiting_metadata: BTreeSet::new(),
+            awaiting_agent: BTreeSet::new(),
             capable: BTreeSet::new(),
-            then,
+            purpose: then,
         }
     }
 }
 
-/// What is known of a device at once.
-enum Seen {
-    Can,
-    Cannot,
-    /// It is being asked.
-    Asked,
-    /// Its agent has not said yet what it is.
-    Unknown,
+/// The immediate result of checking one device for a search.
+enum Eligibility {
+    Capable,
+    Incapable,
+    /// A `list` or `status` command has been queued.
+    AwaitingAgent,
+    AwaitingMetadata,
 }
 
 impl Engine {
-    /// Begins a search, when the configuration has been read.
-    pub(super) fn search(&mut self, now: Now, search: Search) {
+    /// Begins a search. While the configuration is being read, the search waits for it.
+    pub(super) fn start_search(&mut self, now: Now, search: Search) {
         if search.target.is_some() {
-            self.retry_agents();
+            self.retry_failed_metadata();
         }
-        let id = SearchId(self.number());
+        let id = SearchId(self.next_id());
         self.searches.insert(id, search);
         if !self.reading {
-            self.look(now, id);
+            self.run_search(now, id);
         }
     }
 
-    pub(super) fn look(&mut self, now: Now, id: SearchId) {
+    pub(super) fn run_search(&mut self, now: Now, id: SearchId) {
         let devices: Vec<String> = self.devices.keys().cloned().collect();
         if let Some(search) = self.searches.get_mut(&id) {
-            search.unknown = devices.iter().cloned().collect();
+            search.awaiting_metadata = devices.iter().cloned().collect();
         }
         for device in devices {
-            self.look_at(now, id, &device);
+            self.check_device(now, id, &device);
         }
-        self.finish_search(now, id);
+        self.complete_search_if_ready(now, id);
     }
 
-    /// A device's agent has said what it is, or the device is gone.
-    pub(super) fn look_again(&mut self, now: Now, device: &str) {
-        let waiting = self.searches.iter().filter(|(_, search)| search.unknown.contains(device));
+    /// Resumes the searches that waited for a device, after its agent's metadata query has
+    /// completed or the device was removed.
+    pub(super) fn resume_searches(&mut self, now: Now, device: &str) {
+        let waiting =
+            self.searches.iter().filter(|(_, search)| search.awaiting_metadata.contains(device));
         for id in waiting.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.look_at(now, id, device);
-            self.finish_search(now, id);
+            self.check_device(now, id, device);
+            self.complete_search_if_ready(now, id);
         }
     }
 
-    fn look_at(&mut self, now: Now, id: SearchId, device: &str) {
-        let seen = self.see(now, id, device);
+    fn check_device(&mut self, now: Now, id: SearchId, device: &str) {
+        let eligibility = self.eligibility(now, id, device);
         let Some(search) = self.searches.get_mut(&id) else { return };
-        match seen {
-            Seen::Unknown => return,
-            Seen::Asked => {
-                search.asked.insert(device.to_owned());
+        match eligibility {
+            Eligibility::AwaitingMetadata => return,
+            Eligibility::AwaitingAgent => {
+                search.awaiting_agent.insert(device.to_owned());
             }
-            Seen::Can => {
+            Eligibility::Capable => {
                 search.capable.insert(device.to_owned());
             }
-            Seen::Cannot => {}
+            Eligibility::Incapable => {}
         }
-        search.unknown.remove(device);
+        search.awaiting_metadata.remove(device);
     }
 
-    fn see(&mut self, now: Now, id: SearchId, device_id: &str) -> Seen {
-        let Some(search) = self.searches.get(&id).cloned() else { return Seen::Cannot };
-        let Some(device) = self.devices.get(device_id) else { return Seen::Cannot };
-        let Some(traits) = self.agents.settled(&device.def) else { return Seen::Unknown };
-        let Some(action) = search.action.as_deref() else { return Seen::Cannot };
-        let Some(target) = search.target.as_deref() else { return Seen::Can };
-        let (can, why) = if action == "on" && !traits.has(can::ON) {
+    fn eligibility(&mut self, now: Now, id: SearchId, device_id: &str) -> Eligibility {
+        let Some(search) = self.searches.get(&id).cloned() else { return Eligibility::Incapable };
+        let Some(device) = self.devices.get(device_id) else { return Eligibility::Incapable };
+        let Some(capabilities) = self.metadata.settled_capabilities(&device.def) else {
+            return Eligibility::AwaitingMetadata;
+        };
+        let Some(action) = search.action.as_deref() else { return Eligibility::Incapable };
+        let Some(target) = search.target.as_deref() else { return Eligibility::Capable };
+        let (can, why) = if action == "on" && !capabilities.supports(can::ON) {
             (false, "Agent does not support 'on'".to_owned())
-        } else if !self.may_here_somehow(device_id, action, target, search.on_itself) {
+        } else if !self.may_execute_any_phase(device_id, action, target, search.allows_self_fencing)
+        {
             (false, "This node is not allowed to execute action".to_owned())
         } else {
-            match device.check(&traits) {
-                Check::Status | Check::Dynamic if self.is_overloaded() => {
+            match device.host_check(&capabilities) {
+                HostCheck::Status | HostCheck::DynamicList if self.is_overloaded() => {
                     (false, "Too many commands are pending".into())
                 }
-                Check::None => (true, "none".into()),
-                Check::Static => (device.lists(target), "static-list".into()),
-                Check::Unknown(word) => (false, format!("Invalid pcmk_host_check: {word}")),
-                Check::Status => {
-                    self.ask_device(now, id, device_id, "status", Some(target), search.timeout_s);
-                    return Seen::Asked;
+                HostCheck::None => (true, "none".into()),
+                HostCheck::StaticList => (device.lists_target(target), "static-list".into()),
+                HostCheck::Invalid(value) => (false, format!("Invalid pcmk_host_check: {value}")),
+                HostCheck::Status => {
+                    self.queue_host_check(
+                        now,
+                        id,
+                        device_id,
+                        "status",
+                        Some(target),
+                        search.timeout_s,
+                    );
+                    return Eligibility::AwaitingAgent;
                 }
-                Check::Dynamic => {
-                    // An empty one may have come too early.
-                    let fresh = |listed: &&Listed| {
-                        !listed.targets.is_empty() && listed.at_s + LIST_AGE_S >= seconds(now)
+                HostCheck::DynamicList => {
+                    // An empty list is not reused, because the device may not have been ready yet.
+                    let is_fresh = |listed: &&TargetList| {
+                        !listed.targets.is_empty()
+                            && listed.listed_at_s + LIST_CACHE_S >= epoch_s(now)
                     };
-                    let Some(listed) = device.listed.as_ref().filter(fresh) else {
-                        self.ask_device(now, id, device_id, "list", None, search.timeout_s);
-                        return Seen::Asked;
+                    let Some(listed) = device.cached_targets.as_ref().filter(is_fresh) else {
+                        self.queue_host_check(now, id, device_id, "list", None, search.timeout_s);
+                        return Eligibility::AwaitingAgent;
                     };
-                    let name = device.alias(target).unwrap_or(target);
-                    (contains(&listed.targets, name), "dynamic-list".into())
+                    let name = device.port_for(target).unwrap_or(target);
+                    (contains_ignore_case(&listed.targets, name), "dynamic-list".into())
                 }
             }
         };
-        let alias = self.devices.get(device_id).and_then(|device| device.alias(target));
+        let alias = self.devices.get(device_id).and_then(|device| device.port_for(target));
         let alias = alias.map(|alias| format!(" (as '{alias}')")).unwrap_or_default();
         let not = if can { "" } else { " not" };
         let text =
             format!("{device_id} is{not} eligible to fence ({action}) {target}{alias}: {why}");
         self.log(Level::Info, text);
-        if can { Seen::Can } else { Seen::Cannot }
+        if can { Eligibility::Capable } else { Eligibility::Incapable }
     }
 
-    /// Whether this node may do an action to a target with a device.
-    pub(super) fn may_here(
+    /// Whether this node may execute an action on a target with a device. An `on_target` action
+    /// runs only on the target. Any other action runs there only if self-fencing is allowed.
+    pub(super) fn may_execute(
         &self,
         device: &str,
         action: &str,
         target: &str,
-        on_itself: bool,
+        allows_self_fencing: bool,
     ) -> bool {
         let device = self.devices.get(device);
-        let traits = device.and_then(|device| self.agents.traits(&device.def));
-        if traits.is_some_and(|traits| spawn::is_for_target(&traits, action)) {
-            return self.is_own(target);
+        let capabilities = device.and_then(|device| self.metadata.capabilities(&device.def));
+        if capabilities
+            .is_some_and(|capabilities| spawn::runs_on_target_only(&capabilities, action))
+        {
+            return self.is_local(target);
         }
-        on_itself || !self.is_own(target)
+        allows_self_fencing || !self.is_local(target)
     }
 
-    /// The same, where a reboot may become an off and an on.
-    fn may_here_somehow(&self, device: &str, action: &str, target: &str, on_itself: bool) -> bool {
-        self.may_here(device, action, target, on_itself)
+    /// Like [`Engine::may_execute`], but a reboot is also allowed if this node may execute the
+    /// `off` or the `on` to which a topology can remap it.
+    fn may_execute_any_phase(
+        &self,
+        device: &str,
+        action: &str,
+        target: &str,
+        allows_self_fencing: bool,
+    ) -> bool {
+        self.may_execute(device, action, target, allows_self_fencing)
             || (action == "reboot"
-                && (self.may_here(device, "off", target, on_itself)
-                    || self.may_here(device, "on", target, false)))
+                && (self.may_execute(device, "off", target, allows_self_fencing)
+                    || self.may_execute(device, "on", target, false)))
     }
 
-    fn ask_device(
+    /// Queues a `status` command if there is a target, and otherwise a `list` command.
+    fn queue_host_check(
         &mut self,
         now: Now,
         id: SearchId,
@@ -207,119 +229,132 @@ impl Engine {
         target: Option<&str>,
         timeout_s: i64,
     ) {
-        let purpose = if target.is_some() { Purpose::Status(id) } else { Purpose::List(id) };
+        let purpose =
+            if target.is_some() { CommandPurpose::Status(id) } else { CommandPurpose::List(id) };
         let mut command = Command::new(purpose, action, target);
         if timeout_s > 0 {
             command.timeout_s = timeout_s;
         }
         let command = self.add_command(command);
-        self.schedule(now, command, device);
+        self.queue_command(now, command, device);
     }
 
-    /// A device has said which targets it has, or could not.
-    pub(super) fn device_listed(
+    /// Handles the result of a device's `list` action. After a failure, an earlier list is reused.
+    pub(super) fn on_list_result(
         &mut self,
         now: Now,
         id: SearchId,
         device_id: &str,
-        verdict: &Verdict,
+        result: &Verdict,
     ) {
         let target = self.searches.get(&id).and_then(|search| search.target.clone());
-        let (target, mut can, mut log) = (target.unwrap_or_default(), false, None);
+        let (target, mut is_capable, mut log) = (target.unwrap_or_default(), false, None);
         if let Some(device) = self.devices.get_mut(device_id) {
-            let why = match verdict.status {
+            let why = match result.status {
                 Some(pcmk_types::ExecStatus::Done) => {
-                    format!("list returned error code {}", verdict.exit)
+                    format!("list returned error code {}", result.exit)
                 }
                 _ => format!(
                     "list could not be executed: {}{}",
-                    verdict.status_text(),
-                    verdict.because()
+                    result.status_text(),
+                    result.because()
                 ),
             };
-            if verdict.is_ok() {
-                let targets = targets(verdict.output.as_deref().unwrap_or_default());
-                device.listed = Some(Listed { targets, at_s: seconds(now) });
-            } else if device.listed.is_some() {
+            if result.is_ok() {
+                let targets = targets(result.output.as_deref().unwrap_or_default());
+                device.cached_targets = Some(TargetList { targets, listed_at_s: epoch_s(now) });
+            } else if device.cached_targets.is_some() {
                 let text = format!("Reusing most recent target list for {device_id} because {why}");
                 log = Some((Level::Info, text));
             } else {
-                device.falls_back = true;
+                device.list_failed = true;
                 let text = format!("Assuming {device_id} cannot fence {target} because {why}");
                 log = Some((Level::Warning, text));
             }
-            let name = device.alias(&target).unwrap_or(&target);
-            can = device.listed.as_ref().is_some_and(|listed| contains(&listed.targets, name));
+            let name = device.port_for(&target).unwrap_or(&target);
+            is_capable = device
+                .cached_targets
+                .as_ref()
+                .is_some_and(|listed| contains_ignore_case(&listed.targets, name));
         }
         if let Some((level, text)) = log {
             self.log(level, text);
         }
-        self.asked_device_said(now, id, device_id, can);
+        self.on_host_check_result(now, id, device_id, is_capable);
     }
 
-    /// A device has said how a target is, or could not.
-    pub(super) fn device_told(&mut self, now: Now, id: SearchId, device: &str, verdict: &Verdict) {
-        let done = verdict.status == Some(pcmk_types::ExecStatus::Done);
-        let can = done && KNOWN.contains(&verdict.exit);
-        let known = can || (done && verdict.exit == NOT_ITS);
-        if !known {
+    /// Handles the result of a device's `status` action.
+    pub(super) fn on_status_result(
+        &mut self,
+        now: Now,
+        id: SearchId,
+        device: &str,
+        result: &Verdict,
+    ) {
+        let done = result.status == Some(pcmk_types::ExecStatus::Done);
+        let is_capable = done && STATUS_ON_OR_OFF.contains(&result.exit);
+        let is_valid_status = is_capable || (done && result.exit == STATUS_UNKNOWN_TARGET);
+        if !is_valid_status {
             let why = match done {
-                true => format!("status returned unknown code {}", verdict.exit),
-                false => format!("status could not be executed: {}", verdict.status_text()),
+                true => format!("status returned unknown code {}", result.exit),
+                false => format!("status could not be executed: {}", result.status_text()),
             };
             let target = self.searches.get(&id).and_then(|search| search.target.clone());
             let target = target.unwrap_or_default();
             let text = format!("Assuming {device} cannot fence {target} because {why}");
             self.log(Level::Warning, text);
         }
-        self.asked_device_said(now, id, device, can);
+        self.on_host_check_result(now, id, device, is_capable);
     }
 
-    fn asked_device_said(&mut self, now: Now, id: SearchId, device: &str, can: bool) {
+    fn on_host_check_result(&mut self, now: Now, id: SearchId, device: &str, is_capable: bool) {
         if let Some(search) = self.searches.get_mut(&id) {
-            search.asked.remove(device);
-            if can {
+            search.awaiting_agent.remove(device);
+            if is_capable {
                 search.capable.insert(device.to_owned());
             }
         }
-        self.finish_search(now, id);
+        self.complete_search_if_ready(now, id);
     }
 
-    fn finish_search(&mut self, now: Now, id: SearchId) {
-        let is_over = |search: &&Search| search.unknown.is_empty() && search.asked.is_empty();
+    /// Completes a search if no device is pending.
+    fn complete_search_if_ready(&mut self, now: Now, id: SearchId) {
+        let is_over = |search: &&Search| {
+            search.awaiting_metadata.is_empty() && search.awaiting_agent.is_empty()
+        };
         if self.searches.get(&id).filter(is_over).is_none() {
             return;
         }
         let Some(search) = self.searches.remove(&id) else { return };
-        let able = |id: &String| {
+        let usable = |id: &String| {
             let device = self.devices.get(id)?;
-            let traits = self.agents.traits(&device.def)?;
-            (!search.only_on || traits.has(can::ON)).then(|| id.clone())
+            let capabilities = self.metadata.capabilities(&device.def)?;
+            (!search.needs_on_support || capabilities.supports(can::ON)).then(|| id.clone())
         };
-        let capable: VecDeque<String> = search.capable.iter().filter_map(able).collect();
-        match &search.then {
-            Then::Tell(asker) => {
-                let on_itself = asker.options & options::SELF_FENCING != 0;
-                self.tell_devices(asker, &search, &capable, on_itself);
+        let capable: VecDeque<String> = search.capable.iter().filter_map(usable).collect();
+        match &search.purpose {
+            SearchPurpose::Query(requester) => {
+                let allows_self_fencing = requester.options & options::SELF_FENCING != 0;
+                self.reply_to_query(requester, &search, &capable, allows_self_fencing);
             }
-            Then::Do(command) => self.devices_found(now, *command, capable),
+            SearchPurpose::Command(command) => self.execute_on_devices(now, *command, capable),
         }
     }
 
-    /// What could carry a command out is known: the first begins.
-    fn devices_found(&mut self, now: Now, id: CommandId, mut capable: VecDeque<String>) {
+    /// Queues a command on the first capable device, or fails it if there is none.
+    fn execute_on_devices(&mut self, now: Now, id: CommandId, mut capable: VecDeque<String>) {
         let Some(command) = self.commands.get_mut(&id) else { return };
         let target = command.target.clone().unwrap_or_default();
-        let found = counted(capable.len(), "matching device");
+        let found = pluralize(capable.len(), "matching device");
         let first = capable.pop_front();
-        command.others = capable;
+        command.other_devices = capable;
         self.log(Level::Info, format!("Found {found} for target '{target}'"));
         match first {
-            Some(first) => self.schedule(now, id, &first),
+            Some(first) => self.queue_command(now, id, &first),
             None => {
                 let reason = format!("No device configured for target '{target}'");
-                let verdict = Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason);
-                self.command_ended(now, id, &verdict);
+                let result = Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason);
+                self.on_command_result(now, id, &result);
             }
         }
     }

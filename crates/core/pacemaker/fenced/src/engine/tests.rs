@@ -275,7 +275,7 @@ fn tolerance_and_history_cleanup_ignore_the_case_of_a_name() {
     assert!(bench.request("st_fence", "", again).is_ok());
     assert_eq!(bench.runs.len(), runs);
     let cleanup = Message::parse(b"<history st_target='N3'/>").expect("XML");
-    bench.engine.history(bench.now, Some("n1"), &cleanup, options::CLEANUP);
+    bench.engine.on_history_request(bench.now, Some("n1"), &cleanup, options::CLEANUP);
     assert!(bench.engine.operations.is_empty());
 }
 
@@ -394,8 +394,8 @@ fn pending_operations_are_limited() {
         // No query is answered.
         while bench.engine.poll().is_some() {}
     }
-    let verdict = bench.fence("n3", "off", "");
-    assert!(format!("{verdict:?}").contains("Too many operations"), "{verdict:?}");
+    let result = bench.fence("n3", "off", "");
+    assert!(format!("{result:?}").contains("Too many operations"), "{result:?}");
 }
 
 #[test]

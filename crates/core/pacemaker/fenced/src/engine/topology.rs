@@ -1,33 +1,34 @@
-//! Fencing topology: which devices, in which order, for which nodes.
+//! The fencing topology, which specifies the devices that fence a target and their order.
 //!
-//! A target has levels; one is done when all of its devices have done their work, and the
-//! next one is tried when one has not.
+//! A target has up to nine levels, which are tried in ascending order. A level succeeds when all
+//! its devices have succeeded, and the next level is tried when one of them fails.
 
 use std::collections::BTreeMap;
 
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::integer;
 
-/// The highest level.
-pub(crate) const LEVELS: i32 = 9;
+pub(crate) const MAX_LEVEL: i32 = 9;
 
-/// Matches a name with an extended regular expression of POSIX: (expression, name).
-/// Nothing: it is none.
+/// Tests whether a POSIX extended regular expression (the first argument) matches a node name.
+/// Returns `None` if the expression is invalid.
+#[deprecated = "later:Matches=PatternMatcher"]
 pub type Matches = fn(&str, &str) -> Option<bool>;
 
-/// For which nodes it is.
+/// The nodes to which a topology level applies.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Whom=LevelTarget"]
 pub enum Whom {
-    /// One, by its name.
+    /// `target`: the node with this name.
     Name(String),
-    /// Those whose names match.
+    /// `target-pattern`: the nodes whose names match this regular expression.
     Pattern(String),
-    /// Those with a permanent attribute of this value.
+    /// `target-attribute` and `target-value`: the nodes that have this permanent attribute.
     Attribute(String, String),
 }
 
 impl Whom {
-    /// As it is known to clients.
+    /// The text that identifies the target in the topology, in logs and in notifications.
     pub(crate) fn key(&self) -> String {
         match self {
             Self::Name(text) | Self::Pattern(text) => text.clone(),
@@ -36,16 +37,18 @@ impl Whom {
     }
 }
 
-/// One level, as the configuration or a client says it.
+/// A `<fencing-level>` from the CIB or from a client. It is validated when it is added to the
+/// topology.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Level=TopologyLevel"]
 pub struct Level {
-    /// For which nodes; nothing where that cannot be understood.
+    /// `None` if the element specifies no complete target.
+    #[deprecated = "later:whom=target"]
     pub whom: Option<Whom>,
-    /// Its number.
+    /// The level's position in the target's topology, from 1 to 9.
     pub index: i32,
-    /// Its own id.
     pub id: Option<String>,
-    /// Its devices, in order.
+    /// The IDs of its devices, in order of execution.
     pub devices: Vec<String>,
 }
 
@@ -64,7 +67,7 @@ impl Level {
         Self { whom, index, id: attr("id").filter(|id| !id.is_empty()), devices }
     }
 
-    /// `TARGET[LEVEL]`, as logs and notifications have it.
+    /// `TARGET[INDEX]`, for logs and notifications.
     pub fn label(&self) -> String {
         let whom = self.whom.as_ref().map(Whom::key);
         let id = || format!("unknown-{}", self.id.as_deref().unwrap_or("(null)"));
@@ -72,30 +75,28 @@ impl Level {
     }
 }
 
-/// The levels of a target.
+/// The levels that were registered for one target specification.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Entry {
+pub(crate) struct TargetLevels {
     whom: Whom,
     pub(crate) levels: BTreeMap<i32, Vec<String>>,
 }
 
-/// The topology.
+/// All registered levels, by [`LevelTarget::key`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Topology {
-    entries: BTreeMap<String, Entry>,
+    entries: BTreeMap<String, TargetLevels>,
 }
 
 impl Topology {
-    /// Adds the devices of a level to what there is of it.
-    ///
-    /// # Errors
-    /// Why it cannot be one.
+    /// Adds a level. If the target already has a level with that index, the devices are appended to
+    /// it.
     pub(crate) fn add(&mut self, level: &Level) -> Result<(), String> {
         let Some(id) = &level.id else { return Err("Topology level is invalid without ID".into()) };
         let Some(whom) = &level.whom else {
             return Err(format!("Invalid target for topology level '{id}'"));
         };
-        if !(1..=LEVELS).contains(&level.index) {
+        if !(1..=MAX_LEVEL).contains(&level.index) {
             return Err(format!(
                 "Invalid level number '{}' for topology level '{id}'",
                 level.index
@@ -105,18 +106,15 @@ impl Topology {
             // As in Pacemaker, such a level does not exist. It would make every operation fail.
             return Ok(());
         }
-        let new = || Entry { whom: whom.clone(), levels: BTreeMap::new() };
+        let new = || TargetLevels { whom: whom.clone(), levels: BTreeMap::new() };
         let entry = self.entries.entry(whom.key()).or_insert_with(new);
         entry.levels.entry(level.index).or_default().extend(level.devices.iter().cloned());
         Ok(())
     }
 
-    /// Takes a level away, or with 0 all of a target.
-    ///
-    /// # Errors
-    /// There can be no such level.
+    /// Removes a level, or all levels of its target if its index is 0.
     pub(crate) fn remove(&mut self, level: &Level) -> Result<(), String> {
-        if !(0..=LEVELS).contains(&level.index) {
+        if !(0..=MAX_LEVEL).contains(&level.index) {
             let id = level.id.as_deref().unwrap_or_default();
             return Err(format!("Invalid level number '{}' for topology level {id}", level.index));
         }
@@ -129,27 +127,29 @@ impl Topology {
         Ok(())
     }
 
-    /// The levels of a target, if it has any: what names it comes first.
-    pub(crate) fn of(
+    /// The devices of each level that applies to a target. Levels that name the target take
+    /// precedence over those that match by pattern or attribute (FENCE-20).
+    pub(crate) fn levels_for(
         &self,
         target: &str,
         matches: Matches,
         attributes: &BTreeMap<String, Vec<(String, String)>>,
     ) -> Option<&BTreeMap<i32, Vec<String>>> {
-        let is_for = |entry: &&Entry| match &entry.whom {
+        let applies = |entry: &&TargetLevels| match &entry.whom {
             Whom::Name(name) => name.eq_ignore_ascii_case(target),
             Whom::Pattern(pattern) => matches(pattern, target).unwrap_or(false),
             Whom::Attribute(name, value) => {
-                let own = attributes.iter().filter(|(node, _)| node.eq_ignore_ascii_case(target));
-                own.flat_map(|(_, pairs)| pairs).any(|(n, v)| n == name && v == value)
+                let of_target =
+                    attributes.iter().filter(|(node, _)| node.eq_ignore_ascii_case(target));
+                of_target.flat_map(|(_, pairs)| pairs).any(|(n, v)| n == name && v == value)
             }
         };
-        let rank = |entry: &&Entry| match &entry.whom {
+        let rank = |entry: &&TargetLevels| match &entry.whom {
             Whom::Name(name) => u8::from(name != target),
             Whom::Pattern(_) | Whom::Attribute(..) => 2,
         };
         let entries = self.entries.values().filter(|entry| !entry.levels.is_empty());
-        entries.filter(is_for).min_by_key(rank).map(|entry| &entry.levels)
+        entries.filter(applies).min_by_key(rank).map(|entry| &entry.levels)
     }
 }
 
@@ -177,8 +177,9 @@ mod tests {
         let attributes =
             BTreeMap::from([("n9".to_owned(), vec![("rack".to_owned(), "7".to_owned())])]);
         let matches: Matches = |pattern, name| Some(name.starts_with(&pattern[1..]));
-        let first =
-            |target| topology.of(target, matches, &attributes).map(|levels| levels[&1].clone());
+        let first = |target| {
+            topology.levels_for(target, matches, &attributes).map(|levels| levels[&1].clone())
+        };
         assert_eq!(first("N1"), Some(vec!["a".into(), "b".into()]));
         assert_eq!(first("w3"), Some(vec!["p".into()]));
         assert_eq!(first("n9"), Some(vec!["r".into()]));
@@ -198,7 +199,7 @@ mod tests {
         }
         let first = |target| {
             topology
-                .of(target, |_, _| Some(true), &BTreeMap::new())
+                .levels_for(target, |_, _| Some(true), &BTreeMap::new())
                 .map(|levels| levels[&1].join(","))
         };
         assert_eq!(first("N1").as_deref(), Some("own"));
@@ -228,7 +229,7 @@ mod tests {
                 .expect("one");
         }
         let left = |topology: &Topology| {
-            topology.of("n1", |_, _| None, &BTreeMap::new()).map_or(0, BTreeMap::len)
+            topology.levels_for("n1", |_, _| None, &BTreeMap::new()).map_or(0, BTreeMap::len)
         };
         topology.remove(&level("target='n1' index='2'")).expect("a level");
         assert_eq!(left(&topology), 2);

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sansio::{Mono, Now, mutant};
 
 use super::Engine;
-use super::device::contains;
+use super::device::contains_ignore_case;
 
 /// What is known of the nodes' watchdogs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -74,7 +74,7 @@ impl Engine {
 impl Watchdog {
     /// Whether a node ends itself by a watchdog.
     pub(super) fn covers(&self, node: &str) -> bool {
-        self.timeout_ms > 0 && (self.nodes.is_empty() || contains(&self.nodes, node))
+        self.timeout_ms > 0 && (self.nodes.is_empty() || contains_ignore_case(&self.nodes, node))
     }
 
     /// The timeout, rounded down to seconds.

@@ -1,15 +1,15 @@
-//! Timestamps beside `date` of coreutils, which writes as the C library does.
+//! Compares alert timestamps with those of coreutils' `date`, which formats as the C library does.
 
 #![allow(clippy::disallowed_methods, reason = "a test's shell runs the judge")]
 
 use std::process::Command;
 
-use agents::alerts::{Moment, format};
+use agents::alerts::{Moment, format_timestamp};
 use pcmk_types::time::{Here, Time};
 
 const LETTERS: &str = "aAbBcCdDeFgGhHIjklmMnpPrRsStTuUVwWxXyYzZ%";
 
-/// What `date` writes, each format in a line of its own.
+/// Runs `date` once for all formats, and returns its results separated by `|`.
 fn date(epoch_s: i64, zone: &str, formats: &[String]) -> String {
     let mut command = Command::new("date");
     command.env_clear().env("LC_ALL", "C").env("TZ", zone).arg(format!("--date=@{epoch_s}"));
@@ -33,9 +33,11 @@ fn every_letter_at_many_moments() {
         {
             let time = Time::at(Here { epoch_s, utc_offset_s });
             let moment = Moment { time, microseconds: 0, zone: name };
-            let ours: Vec<String> =
-                formats.iter().map(|text| format(text, &moment).unwrap_or_default()).collect();
-            assert_eq!(ours.join("|"), date(epoch_s, zone, &formats), "{epoch_s} in {zone}");
+            let actual: Vec<String> = formats
+                .iter()
+                .map(|text| format_timestamp(text, &moment).unwrap_or_default())
+                .collect();
+            assert_eq!(actual.join("|"), date(epoch_s, zone, &formats), "{epoch_s} in {zone}");
         }
     }
 }

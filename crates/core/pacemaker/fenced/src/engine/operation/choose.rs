@@ -1,4 +1,4 @@
-//! Who does it: the best of those who can, device by device.
+//! Selects a delegate for an operation's next action, and sends it the request (FENCE-20).
 
 use std::sync::Arc;
 
@@ -9,186 +9,210 @@ use sansio::edge::Level;
 
 use super::{Operation, Phase, State};
 use crate::engine::device::WATCHDOG;
-use crate::engine::{Deed, Engine, Wake, span, stretched};
+use crate::engine::{Deed, Engine, Timer, duration_s, with_margin};
 
-/// Whom a choice is among.
+/// The peers among which a delegate is sought, in order of preference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Among {
-    /// Others than the target that have used the device before.
+enum Candidates {
+    /// Peers other than the target on which the device is verified.
     Verified,
-    /// Others than the target.
+    /// All peers other than the target.
     Others,
     /// The target itself.
     Target,
 }
 
 impl Operation {
-    /// The place of the best helper, if there is one.
-    fn best(&self, among: Among) -> Option<usize> {
-        let device = self.work.next();
-        let fits = |helper: &super::Helper| {
-            let is_target = helper.name.eq_ignore_ascii_case(self.target());
-            if is_target != (among == Among::Target) {
+    /// The index of the first capable peer in `candidates` that can execute the next action.
+    fn find_delegate(&self, candidates: Candidates) -> Option<usize> {
+        let device = self.progress.current_device();
+        let is_suitable = |peer: &super::CapablePeer| {
+            let is_target = peer.name.eq_ignore_ascii_case(self.target_name());
+            if is_target != (candidates == Candidates::Target) {
                 return false;
             }
-            let verified = among == Among::Verified;
+            let verified = candidates == Candidates::Verified;
             if self.has_topology() {
                 let Some(device) = device else { return false };
-                let known = || helper.offers.get(device).is_some_and(|offer| offer.verified);
-                return helper.can(self, device, self.needs()) && (!verified || known());
+                let is_verified = || peer.offers.get(device).is_some_and(|offer| offer.verified);
+                return peer.can_execute(self, device, self.required_support())
+                    && (!verified || is_verified());
             }
-            !helper.asked && helper.count(self, verified) > 0
+            !peer.tried && peer.usable_devices(self, verified) > 0
         };
-        self.work.helpers.iter().position(fits)
+        self.progress.capable_peers.iter().position(is_suitable)
     }
 }
 
 impl Engine {
-    /// The best of those who can, going on to the next level where nobody can; nothing
-    /// while better ones may still answer, or when there is nobody.
-    fn choose(&mut self, id: &Arc<str>) -> Option<usize> {
+    /// Selects a delegate, skipping topology levels for which there is none. Returns `None` if no
+    /// peer is capable, or if a peer with a verified device may still reply.
+    fn select_delegate(&mut self, id: &Arc<str>) -> Option<usize> {
         loop {
             let operation = self.operations.get(id)?;
-            if let Some(best) = operation.best(Among::Verified) {
-                return Some(best);
+            if let Some(index) = operation.find_delegate(Candidates::Verified) {
+                return Some(index);
             }
-            if self.is_asking(operation) {
+            if self.awaits_query_replies(operation) {
                 return None;
             }
             // A node that has just been switched off cannot switch itself on.
-            let itself =
-                || (operation.work.phase != Phase::On).then(|| operation.best(Among::Target));
-            if let Some(best) = operation.best(Among::Others).or_else(|| itself().flatten()) {
-                return Some(best);
+            let itself = || {
+                (operation.progress.phase != Phase::On)
+                    .then(|| operation.find_delegate(Candidates::Target))
+            };
+            if let Some(index) =
+                operation.find_delegate(Candidates::Others).or_else(|| itself().flatten())
+            {
+                return Some(index);
             }
-            let by_watchdog = self.by_watchdog(operation, operation.work.next());
-            let more =
-                operation.work.phase != Phase::On && operation.has_topology() && !by_watchdog;
-            if !more || !self.next_level(id) {
+            let can_use_watchdog =
+                self.can_use_watchdog(operation, operation.progress.current_device());
+            let may_advance = operation.progress.phase != Phase::On
+                && operation.has_topology()
+                && !can_use_watchdog;
+            if !may_advance || !self.next_level(id) {
                 return None;
             }
         }
     }
 
-    /// Has a peer do what is next: the one given where there is no topology, else the best.
-    pub(super) fn ask_peer(&mut self, now: Now, id: &Arc<str>, helper: Option<&str>) {
-        if self.stays_off(id) {
-            return self.device_done(now, id);
+    /// Asks a delegate to execute the operation's next action, and starts the timer for its result.
+    ///
+    /// The delegate is `preferred` if that is given and there is no topology.
+    pub(super) fn request_next_action(&mut self, now: Now, id: &Arc<str>, preferred: Option<&str>) {
+        if self.skips_power_on(id) {
+            return self.advance_in_level(now, id);
         }
-        let Some(operation) = self.operations.get(id).filter(|operation| operation.ours) else {
+        let Some(operation) =
+            self.operations.get(id).filter(|operation| operation.is_coordinated_here)
+        else {
             return;
         };
-        let place =
-            |name: &str| operation.work.helpers.iter().position(|helper| helper.name == name);
-        let given = helper.filter(|_| !operation.has_topology()).and_then(place);
-        let Some(chosen) = given.or_else(|| self.choose(id)) else {
-            return self.nobody_can(now, id);
+        let index_of =
+            |name: &str| operation.progress.capable_peers.iter().position(|peer| peer.name == name);
+        let preferred = preferred.filter(|_| !operation.has_topology()).and_then(index_of);
+        let Some(chosen) = preferred.or_else(|| self.select_delegate(id)) else {
+            return self.on_no_delegate(now, id);
         };
-        self.limit_all(now, id, Some(chosen));
+        self.start_total_timer(now, id, Some(chosen));
         let Some(operation) = self.operations.get_mut(id) else { return };
-        let device = operation.work.next().map(str::to_owned);
-        let phase = operation.work.phase.at();
-        let Some(helper) = operation.work.helpers.get_mut(chosen) else { return };
-        if let Some(offer) = device.as_ref().and_then(|device| helper.offers.get_mut(device)) {
-            offer.used[phase] = true;
+        let device = operation.progress.current_device().map(str::to_owned);
+        let phase = operation.progress.phase.index();
+        let Some(peer) = operation.progress.capable_peers.get_mut(chosen) else { return };
+        if let Some(offer) = device.as_ref().and_then(|device| peer.offers.get_mut(device)) {
+            offer.executed[phase] = true;
         }
-        helper.asked = true;
-        operation.work.device.clone_from(&device);
+        peer.tried = true;
+        operation.progress.requested_device.clone_from(&device);
         operation.state = State::Executing;
         let Some(operation) = self.operations.get(id) else { return };
-        let Some(helper) = operation.work.helpers.get(chosen) else { return };
+        let Some(peer) = operation.progress.capable_peers.get(chosen) else { return };
         let device = device.as_deref();
-        let (timeout_s, patience_s) = match device {
+        let (timeout_s, reply_timeout_s) = match device {
             Some(_) => (
-                self.device_timeout_s(operation, Some(helper), device, false),
-                self.device_timeout_s(operation, Some(helper), device, true),
+                self.device_timeout_s(operation, Some(peer), device, false),
+                self.device_timeout_s(operation, Some(peer), device, true),
             ),
-            None => (operation.timeout_s, self.helper_timeout_s(operation, helper)),
+            None => (operation.timeout_s, self.peer_timeout_s(operation, peer)),
         };
-        let patience_s = stretched(patience_s) + stretched(operation.delay_s.max(0));
-        let to = helper.name.clone();
-        // The target's own watchdog gives no answer: that it is gone is one.
-        let only = || helper.offers.keys().all(|device| device == WATCHDOG);
-        let ends_itself = to.eq_ignore_ascii_case(operation.target())
-            && device.map_or_else(only, |device| device == WATCHDOG)
-            && self.by_watchdog(operation, device);
-        let order = order(operation, device, timeout_s);
+        let reply_timeout_s = with_margin(reply_timeout_s) + with_margin(operation.delay_s.max(0));
+        let delegate = peer.name.clone();
+        // A target that fences itself with its watchdog cannot reply. Its absence is the result.
+        let has_only_watchdog = || peer.offers.keys().all(|device| device == WATCHDOG);
+        let is_self_fencing = delegate.eq_ignore_ascii_case(operation.target_name())
+            && device.map_or_else(has_only_watchdog, |device| device == WATCHDOG)
+            && self.can_use_watchdog(operation, device);
+        let request = fence_request(operation, device, timeout_s);
         let using = device.map(|device| format!(" using {device}")).unwrap_or_default();
         let text = format!(
-            "Requesting that {to} perform '{}' action targeting {}{using} | for client {} ({patience_s}s)",
-            operation.current(),
-            operation.target(),
-            operation.asker.label()
+            "Requesting that {delegate} perform '{}' action targeting {}{using} | for client {} ({reply_timeout_s}s)",
+            operation.current_action(),
+            operation.target_name(),
+            operation.requester.label()
         );
         self.log(Level::Notice, text);
         if let Some(operation) = self.operations.get_mut(id) {
-            operation.work.by = Some(to.clone()).filter(|_| !ends_itself);
-            operation.work.last = Some(to.clone());
+            operation.progress.awaited_delegate =
+                Some(delegate.clone()).filter(|_| !is_self_fencing);
+            operation.progress.last_delegate = Some(delegate.clone());
         }
-        if ends_itself {
+        if is_self_fencing {
             self.wait_for_watchdog(now, id);
         } else {
-            self.alarms.arm(Wake::Peer(Arc::clone(id)), now.mono + span(patience_s));
+            self.timers
+                .arm(Timer::Delegate(Arc::clone(id)), now.mono + duration_s(reply_timeout_s));
         }
-        self.out.push(Deed::Send { to: Some(to), text: order });
+        self.out.push(Deed::Send { to: Some(delegate), text: request });
     }
 
-    /// Sets a limit to all that may be tried, once.
-    fn limit_all(&mut self, now: Now, id: &Arc<str>, chosen: Option<usize>) {
-        let wake = Wake::Total(Arc::clone(id));
-        if self.alarms.is_armed(&wake) {
+    /// Starts the timer for the whole operation, unless it is running.
+    fn start_total_timer(&mut self, now: Now, id: &Arc<str>, chosen: Option<usize>) {
+        let timer = Timer::Total(Arc::clone(id));
+        if self.timers.is_armed(&timer) {
             return;
         }
-        let helpers = self.operations.get(id).map(|operation| &operation.work.helpers);
-        let helper = helpers.zip(chosen).and_then(|(helpers, at)| helpers.get(at)).cloned();
-        let total_s = stretched(self.total_timeout_s(id, helper.as_ref()));
+        let capable_peers =
+            self.operations.get(id).map(|operation| &operation.progress.capable_peers);
+        let peer = capable_peers
+            .zip(chosen)
+            .and_then(|(capable_peers, at)| capable_peers.get(at))
+            .cloned();
+        let total_s = with_margin(self.calculate_total_timeout_s(id, peer.as_ref()));
         let Some(operation) = self.operations.get_mut(id) else { return };
-        operation.total_s = total_s;
-        let (target, by) = (operation.target().to_owned(), operation.asker.label().to_owned());
+        operation.total_timeout_s = total_s;
+        let (target, client) =
+            (operation.target_name().to_owned(), operation.requester.label().to_owned());
         let text = format!(
-            "Total timeout set to {total_s}s for peer's fencing targeting {target} for {by}"
+            "Total timeout set to {total_s}s for peer's fencing targeting {target} for {client}"
         );
         self.log(Level::Info, text);
-        self.alarms.arm(wake, now.mono + span(total_s));
+        self.timers.arm(timer, now.mono + duration_s(total_s));
         self.report_timeout(id, total_s);
     }
 
-    /// Whether a node that was switched off is not switched on again by the next device:
-    /// it is configured so, or the agent cannot.
-    fn stays_off(&mut self, id: &Arc<str>) -> bool {
+    /// Whether the `on` of a remapped reboot is skipped for the next device, because the device is
+    /// configured to stay off or its agent does not support `on`. Logs the reason.
+    fn skips_power_on(&mut self, id: &Arc<str>) -> bool {
         let Some(operation) = self.operations.get(id) else { return false };
-        let Some(device) = operation.work.next().filter(|_| operation.work.phase == Phase::On)
+        let Some(device) =
+            operation.progress.current_device().filter(|_| operation.progress.phase == Phase::On)
         else {
             return false;
         };
-        let own = self.devices.get(device).and_then(|device| device.param("pcmk_reboot_action"));
-        let offers = operation.work.helpers.iter().filter_map(|helper| helper.offers.get(device));
-        let why = if own == Some("off") {
+        let reboot_action =
+            self.devices.get(device).and_then(|device| device.param("pcmk_reboot_action"));
+        let offers =
+            operation.progress.capable_peers.iter().filter_map(|peer| peer.offers.get(device));
+        let why = if reboot_action == Some("off") {
             "the device is configured to stay off (pcmk_reboot_action='off')"
-        } else if offers.into_iter().any(|offer| offer.can & can::ON != 0) {
+        } else if offers.into_iter().any(|offer| offer.support & can::ON != 0) {
             return false;
         } else {
             "the agent doesn't support 'on'"
         };
         let text =
-            format!("Not turning {} back on using {device} because {why}", operation.target());
+            format!("Not turning {} back on using {device} because {why}", operation.target_name());
         self.log(Level::Info, text);
         true
     }
 
-    /// There is nobody (left) to do what is next.
-    fn nobody_can(&mut self, now: Now, id: &Arc<str>) {
+    /// Handles the lack of a delegate for the next action: skips an `on` of a remapped reboot,
+    /// waits for more query replies or for the target's watchdog, or fails the operation
+    /// (FENCE-27).
+    fn on_no_delegate(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get(id) else { return };
-        let (target, action) = (operation.target().to_owned(), operation.current().to_owned());
-        if operation.work.phase == Phase::On {
+        let (target, action) =
+            (operation.target_name().to_owned(), operation.current_action().to_owned());
+        if operation.progress.phase == Phase::On {
             let text = format!(
                 "Ignoring {} 'on' failure (no capable peers) targeting {target} after successful 'off'",
-                operation.work.next().unwrap_or_default()
+                operation.progress.current_device().unwrap_or_default()
             );
             self.log(Level::Warning, text);
-            return self.device_done(now, id);
+            return self.advance_in_level(now, id);
         }
-        if self.is_asking(operation) {
+        if self.awaits_query_replies(operation) {
             if let Some(operation) = self.operations.get_mut(id) {
                 operation.state = State::Querying;
             }
@@ -196,41 +220,45 @@ impl Engine {
                 format!("Waiting for additional peers capable of fencing ({action}) {target}");
             return self.log(Level::Info, text);
         }
-        if self.by_watchdog(operation, operation.work.next()) {
+        if self.can_use_watchdog(operation, operation.progress.current_device()) {
             let text = format!("Couldn't contact watchdog-fencing target-node ({target})");
             self.log(Level::Info, text);
-            self.limit_all(now, id, None);
+            self.start_total_timer(now, id, None);
             return self.wait_for_watchdog(now, id);
         }
-        // Where somebody has tried, what came of it says more than that nobody is left.
+        // The last delegate's failure is more informative than "no such device".
         let tried = operation.state == State::Executing && !operation.has_topology();
-        let verdict = if !self.alarms.is_armed(&Wake::Query(Arc::clone(id))) {
+        let result = if !self.timers.is_armed(&Timer::Query(Arc::clone(id))) {
             // The attempts took longer than the request's timeout. Pacemaker reports that as a
             // timeout, and scripts test for its exit status.
             let reason = "All nodes failed, or are unable, to fence target";
             Verdict::failed(pcmk_types::ExecStatus::Timeout, reason)
         } else if tried {
-            operation.verdict.clone()
+            operation.result.clone()
         } else {
             Verdict::no_device()
         };
         let text = format!("Couldn't find anyone to fence ({action}) {target}");
         self.log(Level::Notice, text);
-        self.fail(now, id, verdict);
+        self.fail(now, id, result);
     }
 }
 
-/// What a peer is told to do.
-fn order(operation: &Operation, device: Option<&str>, timeout_s: i64) -> String {
-    let mut order = Message::new("stonith_command");
-    order.set("t", SERVICE).set("st_op", "st_fence");
-    order.set("st_callid", operation.asker.call.as_deref().unwrap_or("0"));
-    order.set_number("st_callopt", operation.asker.options).set("st_remote_op", &operation.id);
-    order.set_some("st_target", operation.target.as_deref());
-    order.set("st_device_action", operation.current()).set("st_origin", &operation.origin);
-    order.set("st_clientid", &operation.asker.client);
-    order.set_some("st_clientname", operation.asker.client_name.as_deref());
-    order.set_number("st_timeout", timeout_s).set_number("st_delay", operation.delay_s);
-    order.set_some("st_device_id", device);
-    order.text()
+/// Builds the `st_fence` request for a delegate.
+fn fence_request(operation: &Operation, device: Option<&str>, timeout_s: i64) -> String {
+    let mut request = Message::new("stonith_command");
+    request.set("t", SERVICE).set("st_op", "st_fence");
+    request.set("st_callid", operation.requester.call_id.as_deref().unwrap_or("0"));
+    request
+        .set_number("st_callopt", operation.requester.options)
+        .set("st_remote_op", &operation.id);
+    request.set_some("st_target", operation.target.as_deref());
+    request
+        .set("st_device_action", operation.current_action())
+        .set("st_origin", &operation.originator);
+    request.set("st_clientid", &operation.requester.client_id);
+    request.set_some("st_clientname", operation.requester.client_name.as_deref());
+    request.set_number("st_timeout", timeout_s).set_number("st_delay", operation.delay_s);
+    request.set_some("st_device_id", device);
+    request.text()
 }

@@ -1,16 +1,19 @@
-//! Operations: somebody wants a node fenced, and one fencer sees to it.
+//! Fencing operations. An operation fences or unfences one target, and one fencer coordinates it:
+//! the originator. It queries all peers for capable devices, and asks one delegate at a time to
+//! execute an action.
 //!
 //! ```text
-//!             ┌─ merged with another one for the same target: has its result
-//!   begin ────┤
-//!             └─ Querying ─▶ Executing ─▶ Done
-//!                   │   ▲ next level, │
-//!                   │   └ device, peer┤
-//!                   └─────────────────┴─▶ Failed
+//!             ┌─▶ Duplicate ─▶ the result of the operation that it was merged with
+//!   request ──┤       │ that operation is abandoned
+//!             │       ▼
+//!             └─▶ Querying ◀─▶ Executing ─▶ Done
+//!                     │            │ (each level, device and delegate in turn)
+//!                     └────────────┴──────▶ Failed
 //! ```
 //!
-//! The owner tells the end to all; it counts, for this node as for others, when that
-//! message comes back.
+//! Every node records every operation from the originator's query. The originator broadcasts the
+//! final result, and each node, including the originator, reports it to its clients when that
+//! broadcast is delivered.
 
 mod begin;
 mod choose;
@@ -28,25 +31,25 @@ use ha_xml::NodeRef;
 use pcmk_proto::fencer::{Verdict, integer};
 use sansio::{Mono, Now};
 
-use super::answers::Asker;
-use super::seconds;
+use super::answers::Requester;
+use super::epoch_s;
 
-/// For each device, of a request that says none; in seconds.
+/// The timeout for each device, if the request specifies none.
 const TIMEOUT_S: i64 = 60;
 
-/// How far an operation is, by its number in messages.
+/// The state of an operation. The numbers are those of `st_state` in messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i32)]
 pub(super) enum State {
-    /// Peers are asked who can.
+    /// The originator is waiting for replies to its query. Other nodes keep an operation in this
+    /// state until it completes.
     Querying = 0,
-    /// A peer does it.
+    /// The originator is waiting for a delegate's result, or for the target's watchdog.
     Executing = 1,
-    /// The target is fenced.
+    /// The action has succeeded.
     Done = 2,
-    /// Another operation does it.
+    /// The operation was merged with an identical one, and is waiting for that one's result.
     Duplicate = 3,
-    /// It is not.
     Failed = 4,
 }
 
@@ -61,7 +64,7 @@ impl State {
         }
     }
 
-    pub(super) fn is_over(self) -> bool {
+    pub(super) fn is_complete(self) -> bool {
         matches!(self, Self::Done | Self::Failed)
     }
 
@@ -76,10 +79,11 @@ impl State {
     }
 }
 
-/// Of a reboot by several devices: all are switched off, then all on.
+/// The phase of an operation. A reboot by a level with several devices is remapped to `off` on all
+/// of them and then `on` on all of them (FENCE-3).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Phase {
-    /// What was asked for.
+    /// The requested action is executed without remapping.
     #[default]
     Requested,
     Off,
@@ -87,111 +91,123 @@ pub(super) enum Phase {
 }
 
 impl Phase {
-    fn at(self) -> usize {
+    fn index(self) -> usize {
         self as usize
     }
 }
 
-/// What a peer says of one of its devices, by [`Phase`].
+/// One device in a peer's query reply. The arrays are indexed by [`Phase`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Offer {
+struct DeviceOffer {
     verified: bool,
-    can: u32,
-    /// It has been used.
-    used: [bool; 3],
+    support: u32,
+    /// Whether the peer has been asked to execute this device.
+    executed: [bool; 3],
+    /// Whether the peer may not execute the action, for example because it must run on the target.
     disallowed: [bool; 3],
     timeout_s: [i64; 3],
     delay_max_s: [i64; 3],
     delay_base_s: [i64; 3],
 }
 
-/// A peer's answer.
+/// A peer that has replied to the query with at least one device, and may become the delegate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Helper {
+struct CapablePeer {
     name: String,
-    /// Without topology a peer is asked once.
-    asked: bool,
-    offers: BTreeMap<String, Offer>,
+    /// Whether the peer has been asked to execute an action. Without a topology, each peer is asked
+    /// only once, and tries all its devices.
+    tried: bool,
+    offers: BTreeMap<String, DeviceOffer>,
 }
 
-/// What only the owner of a running operation has.
+/// The originator's progress through a pending operation. It is cleared when the operation
+/// completes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Work {
-    /// Fencers that were there when they were asked.
-    expected: BTreeSet<String>,
-    /// Those that have answered, also without devices.
-    answered: BTreeSet<String>,
-    /// Those with devices, the most devices first.
-    helpers: Vec<Helper>,
-    /// The level that is being carried out; 0: none.
+struct Progress {
+    /// The peers that were active when the operation began.
+    expected_replies: BTreeSet<String>,
+    /// The peers that have replied to the query, with or without devices.
+    replied: BTreeSet<String>,
+    /// Sorted by their number of devices, in descending order.
+    capable_peers: Vec<CapablePeer>,
+    /// The index of the current topology level, or 0 if there is none.
     level: i32,
     phase: Phase,
-    /// Devices of the level, and which is next.
+    /// The devices of the current level. All before `device_index` are done in the current phase.
     devices: Vec<String>,
-    at: usize,
-    /// Devices without which a node is not switched on.
-    automatic: Vec<String>,
-    /// The device that runs now, and the peer that was asked for it.
-    device: Option<String>,
-    by: Option<String>,
+    device_index: usize,
+    /// The devices that peers have reported as required for unfencing, and that are still to be
+    /// added to `devices`.
+    required_devices: Vec<String>,
+    /// The device that the latest request to a delegate named. It is `None` without a topology.
+    requested_device: Option<String>,
+    /// The delegate whose result is awaited. A target that fences itself with its watchdog sends
+    /// none.
+    awaited_delegate: Option<String>,
     /// An unfencing of the target has ended while the devices were being switched off.
     was_unfenced: bool,
-    /// The peer that was asked last.
-    last: Option<String>,
+    /// The delegate that received the latest request.
+    last_delegate: Option<String>,
 }
 
-impl Work {
-    /// The device that is next.
-    fn next(&self) -> Option<&str> {
-        self.devices.get(self.at).map(String::as_str)
+impl Progress {
+    /// The device of the current level that is being executed or is to be executed next.
+    fn current_device(&self) -> Option<&str> {
+        self.devices.get(self.device_index).map(String::as_str)
     }
 }
 
-/// See the module's header.
+/// A fencing operation of any node, pending or completed.
 #[derive(Clone, Debug)]
 pub(super) struct Operation {
     pub(super) id: Arc<str>,
     pub(super) target: Option<String>,
-    /// What was asked for: `off`, `reboot`, `on`.
+    /// The requested action: `off`, `reboot` or `on`.
     pub(super) action: String,
     pub(super) state: State,
-    /// When it became known here; seconds.
+    /// When this node recorded the operation, in seconds since the epoch.
     pub(super) created_s: i64,
     created: Mono,
-    /// How long it took, according to its owner.
+    /// The operation's duration, as measured by its originator.
     age_ms: Option<u64>,
     /// The target's fencer has joined since it began, so its success may concern an earlier boot.
     has_target_returned: bool,
-    /// When it ended; seconds, and nanoseconds of the last.
-    pub(super) completed: (i64, i64),
-    /// The node whose fencer owns it.
-    pub(super) origin: String,
-    /// Who did it.
+    /// When it completed, in seconds and nanoseconds since the epoch.
+    pub(super) completed_at: (i64, i64),
+    /// The node whose fencer coordinates the operation.
+    pub(super) originator: String,
+    /// The node that executed the action, or "a human" after a manual confirmation.
     pub(super) delegate: Option<String>,
-    pub(super) asker: Asker,
-    pub(super) verdict: Verdict,
-    /// The peer that sees to it in the place of this node, which is the target.
-    pub(super) handed_to: Option<String>,
-    /// The target's own operation, which it has handed to this node.
-    pub(super) relay: Option<String>,
-    /// Clients have been told of its end.
-    told: bool,
-    /// This node sees to it.
-    ours: bool,
-    /// For each device that has none of its own, in seconds.
+    pub(super) requester: Requester,
+    pub(super) result: Verdict,
+    /// On a target that was asked to fence itself: the peer to which it relayed the request.
+    pub(super) relayed_to: Option<String>,
+    /// On the peer that received a relayed request: the ID of the target's own record of it.
+    pub(super) relay_id: Option<String>,
+    /// Whether the final result has been reported to the local clients.
+    is_reported: bool,
+    /// Whether this incarnation of the local fencer coordinates the operation.
+    is_coordinated_here: bool,
+    /// The timeout for each device that does not set its own.
     timeout_s: i64,
-    /// What the client wants it to be put off; -1: no delay at all.
+    /// The requested delay that is still to be applied. A negative value disables all delays.
     delay_s: i64,
-    /// 0: not known yet.
-    total_s: i64,
-    /// Operations that have its result.
+    /// The timeout of the whole operation, or 0 if it has not been calculated yet.
+    total_timeout_s: i64,
+    /// The operations that were merged with this one.
     pub(super) duplicates: Vec<Arc<str>>,
-    work: Work,
+    progress: Progress,
 }
 
 impl Operation {
-    /// By a request, or by what a peer tells of its own.
-    fn of(now: Now, id: Arc<str>, node: NodeRef<'_>, asker: Asker, own: &str) -> Self {
+    /// Creates an operation from a client's request or from a peer's message.
+    fn new(
+        now: Now,
+        id: Arc<str>,
+        node: NodeRef<'_>,
+        requester: Requester,
+        originator: &str,
+    ) -> Self {
         let attr = |name: &str| node.attr(name).map(str::to_owned);
         let timeout_s =
             node.attr("st_timeout").and_then(integer).filter(|timeout_s| *timeout_s > 0);
@@ -200,71 +216,73 @@ impl Operation {
             target: attr("st_target"),
             action: attr("st_device_action").unwrap_or_default(),
             state: State::Querying,
-            created_s: seconds(now),
+            created_s: epoch_s(now),
             created: now.mono,
             age_ms: None,
             has_target_returned: false,
-            completed: (0, 0),
-            origin: own.to_owned(),
+            completed_at: (0, 0),
+            originator: originator.to_owned(),
             delegate: attr("st_delegate"),
-            asker,
-            verdict: Verdict::failed(pcmk_types::ExecStatus::Error, "The operation is pending"),
-            handed_to: None,
-            relay: None,
-            told: false,
-            ours: false,
+            requester,
+            result: Verdict::failed(pcmk_types::ExecStatus::Error, "The operation is pending"),
+            relayed_to: None,
+            relay_id: None,
+            is_reported: false,
+            is_coordinated_here: false,
             timeout_s: timeout_s.map_or(TIMEOUT_S, i64::from),
             delay_s: 0,
-            total_s: 0,
+            total_timeout_s: 0,
             duplicates: Vec::new(),
-            work: Work::default(),
+            progress: Progress::default(),
         }
     }
 
     /// Reads an entry of a peer's history.
-    pub(super) fn of_history(node: NodeRef<'_>) -> Option<Self> {
+    pub(super) fn from_history(node: NodeRef<'_>) -> Option<Self> {
         let attr = |name: &str| node.attr(name).map(str::to_owned);
         let number =
             |name: &str| node.attr(name).and_then(pcmk_types::number::integer).unwrap_or(0);
         let id: Arc<str> = attr("st_remote_op")?.into();
-        let asker = Asker { client_name: attr("st_clientname"), ..Asker::default() };
+        let requester = Requester { client_name: attr("st_clientname"), ..Requester::default() };
         let origin = attr("st_origin").unwrap_or_default();
         let state = node.attr("st_state").and_then(integer).unwrap_or(State::Failed as i32);
         let state = State::from_number(state);
-        let mut operation = Self::of(Now::default(), id, node, asker, &origin);
-        operation.completed = (number("st_date"), number("st_date_nsec"));
-        (operation.state, operation.told) = (state, state.is_over());
-        operation.verdict = Verdict::read_of_history(node);
+        let mut operation = Self::new(Now::default(), id, node, requester, &origin);
+        operation.completed_at = (number("st_date"), number("st_date_nsec"));
+        (operation.state, operation.is_reported) = (state, state.is_complete());
+        operation.result = Verdict::read_of_history(node);
         Some(operation)
     }
 
-    /// [FENCE-21] A later request for one of these nodes is not merged with this operation.
+    /// [FENCE-21] Notes whether the target is among the peers that have joined. A later request to
+    /// fence it must not be merged with this operation.
     pub(super) fn note_joins(&mut self, joined: &[String]) {
-        let is_target = |name: &String| name.eq_ignore_ascii_case(self.target());
+        let is_target = |name: &String| name.eq_ignore_ascii_case(self.target_name());
         self.has_target_returned |= self.action != "on" && joined.iter().any(is_target);
     }
 
-    /// Whether this node sees to it, and has not done so yet.
-    pub(super) fn is_under_way_here(&self) -> bool {
-        self.ours && !self.state.is_over()
+    /// Whether this node coordinates the operation, and it has not completed.
+    pub(super) fn is_pending_here(&self) -> bool {
+        self.is_coordinated_here && !self.state.is_complete()
     }
 
-    /// Whether it is over, and no client of this node waits to be told.
-    pub(super) fn is_past(&self) -> bool {
-        let is_awaited = self.ours || self.handed_to.is_some();
-        self.state.is_over() && (self.told || !is_awaited)
+    /// Whether the operation may be dropped from the history: it has completed, and no local client
+    /// is waiting for its result.
+    pub(super) fn is_expendable(&self) -> bool {
+        let is_awaited = self.is_coordinated_here || self.relayed_to.is_some();
+        self.state.is_complete() && (self.is_reported || !is_awaited)
     }
 
-    /// What is being done now.
-    fn current(&self) -> &str {
-        match self.work.phase {
+    /// The action of the current phase.
+    fn current_action(&self) -> &str {
+        match self.progress.phase {
             Phase::Requested => &self.action,
             Phase::Off => "off",
             Phase::On => "on",
         }
     }
 
-    fn target(&self) -> &str {
+    fn target_name(&self) -> &str {
         self.target.as_deref().unwrap_or("no node")
     }
 
@@ -272,12 +290,12 @@ impl Operation {
         self.id.get(..8).unwrap_or(&self.id)
     }
 
-    /// What devices must be able to do.
-    fn needs(&self) -> u32 {
-        if self.current() == "on" { can::ON } else { 0 }
+    /// What a device's agent must support for the current action.
+    fn required_support(&self) -> u32 {
+        if self.current_action() == "on" { can::ON } else { 0 }
     }
 
     fn has_topology(&self) -> bool {
-        self.asker.options & pcmk_proto::fencer::options::TOPOLOGY != 0
+        self.requester.options & pcmk_proto::fencer::options::TOPOLOGY != 0
     }
 }

@@ -1,4 +1,5 @@
-//! Who can: what peers answer.
+//! Collects the peers' replies to an operation's query, and starts the execution when enough of
+//! them have arrived (FENCE-20).
 
 use std::sync::Arc;
 
@@ -8,87 +9,96 @@ use pcmk_types::boolean::is_true;
 use sansio::Now;
 use sansio::edge::Level;
 
-use super::{Helper, Offer, Operation, Phase, State, Work};
+use super::{CapablePeer, DeviceOffer, Operation, Phase, Progress, State};
 use crate::engine::device::is_fencing;
-use crate::engine::{Engine, Wake, counted};
+use crate::engine::{Engine, Timer, pluralize};
 
-/// What a peer before 2.1.5 does not say: it is taken for able to switch on.
-const CAN_OF_OLD: u32 = agents::fence::can::ON;
-/// Devices that a peer's answer is read for.
-const DEVICES_MAX: usize = 10_000;
+/// Peers before Pacemaker 2.1.5 send no support flags. Their devices are assumed to support `on`.
+const LEGACY_SUPPORT: u32 = agents::fence::can::ON;
+/// Further devices in a query reply are ignored.
+const MAX_DEVICES: usize = 10_000;
 
-impl Helper {
-    fn read(name: &str, list: NodeRef<'_>, requested: &str, automatic: &mut Vec<String>) -> Self {
-        let mut helper = Self { name: name.to_owned(), ..Self::default() };
-        for node in list.elements().take(DEVICES_MAX) {
+impl CapablePeer {
+    /// Parses the device list of a query reply for the action `requested`, and adds the devices
+    /// that are required for unfencing to `required_devices`.
+    fn from_reply(
+        name: &str,
+        list: NodeRef<'_>,
+        requested: &str,
+        required_devices: &mut Vec<String>,
+    ) -> Self {
+        let mut peer = Self { name: name.to_owned(), ..Self::default() };
+        for node in list.elements().take(MAX_DEVICES) {
             let Some(id) = node.attr("id") else { continue };
-            let mut offer = Offer {
+            let mut offer = DeviceOffer {
                 verified: node.attr("st_monitor_verified").and_then(integer).unwrap_or(0) != 0,
-                can: node
+                support: node
                     .attr("st_device_support_flags")
                     .and_then(integer)
-                    .map_or(CAN_OF_OLD, i32::cast_unsigned),
-                ..Offer::default()
+                    .map_or(LEGACY_SUPPORT, i32::cast_unsigned),
+                ..DeviceOffer::default()
             };
-            offer.read(node, Phase::Requested, requested, id, automatic);
+            offer.read_action(node, Phase::Requested, requested, id, required_devices);
             for child in node.elements() {
                 match child.attr("id") {
-                    Some("off") => offer.read(child, Phase::Off, "off", id, automatic),
-                    Some("on") => offer.read(child, Phase::On, "on", id, automatic),
+                    Some("off") => {
+                        offer.read_action(child, Phase::Off, "off", id, required_devices)
+                    }
+                    Some("on") => offer.read_action(child, Phase::On, "on", id, required_devices),
                     _ => {}
                 }
             }
-            helper.offers.insert(id.to_owned(), offer);
+            peer.offers.insert(id.to_owned(), offer);
         }
-        helper
+        peer
     }
 
-    /// Whether a device of it can still do what is wanted now.
-    pub(super) fn can(&self, operation: &Operation, device: &str, needs: u32) -> bool {
-        let at = operation.work.phase.at();
-        let offer = self.offers.get(device).filter(|offer| offer.can & needs == needs);
-        offer.is_some_and(|offer| !offer.used[at] && !offer.disallowed[at])
+    /// Whether the peer can execute a device in the current phase, and has not been asked to yet.
+    pub(super) fn can_execute(&self, operation: &Operation, device: &str, needs: u32) -> bool {
+        let phase_index = operation.progress.phase.index();
+        let offer = self.offers.get(device).filter(|offer| offer.support & needs == needs);
+        offer.is_some_and(|offer| !offer.executed[phase_index] && !offer.disallowed[phase_index])
     }
 
-    /// How many of its devices have not been used.
-    pub(super) fn count(&self, operation: &Operation, verified: bool) -> usize {
-        let (at, needs) = (operation.work.phase.at(), operation.needs());
-        let counts = |offer: &&Offer| {
-            !offer.used[at]
-                && !offer.disallowed[at]
+    /// The number of devices that the peer can still execute in the current phase.
+    pub(super) fn usable_devices(&self, operation: &Operation, verified: bool) -> usize {
+        let (phase_index, needs) = (operation.progress.phase.index(), operation.required_support());
+        let counts = |offer: &&DeviceOffer| {
+            !offer.executed[phase_index]
+                && !offer.disallowed[phase_index]
                 && (offer.verified || !verified)
-                && offer.can & needs == needs
+                && offer.support & needs == needs
         };
         self.offers.values().filter(counts).count()
     }
 }
 
-impl Offer {
-    fn read(
+impl DeviceOffer {
+    fn read_action(
         &mut self,
         node: NodeRef<'_>,
         phase: Phase,
         action: &str,
         id: &str,
-        automatic: &mut Vec<String>,
+        required_devices: &mut Vec<String>,
     ) {
         let number =
             |name: &str| node.attr(name).and_then(integer).map_or(0, |n| i64::from(n.max(0)));
-        let at = phase.at();
-        self.timeout_s[at] = number("st_action_timeout");
-        self.delay_max_s[at] = number("st_delay_max");
-        self.delay_base_s[at] = number("st_delay_base");
-        self.disallowed[at] = is_true(node.attr("st_action_disallowed"));
+        let phase_index = phase.index();
+        self.timeout_s[phase_index] = number("st_action_timeout");
+        self.delay_max_s[phase_index] = number("st_delay_max");
+        self.delay_base_s[phase_index] = number("st_delay_base");
+        self.disallowed[phase_index] = is_true(node.attr("st_action_disallowed"));
         let required = action == "on" && number("st_required") > 0;
-        if required && !automatic.iter().any(|known| known == id) {
-            automatic.push(id.to_owned());
+        if required && !required_devices.iter().any(|known| known == id) {
+            required_devices.push(id.to_owned());
         }
     }
 }
 
 impl Engine {
-    /// A peer says which devices it has for an operation.
-    pub(in crate::engine) fn query_answered(&mut self, now: Now, from: &str, message: &Message) {
+    /// Records the devices that a peer offers for an operation.
+    pub(in crate::engine) fn on_query_reply(&mut self, now: Now, from: &str, message: &Message) {
         let Some(id) = message.with("st_remote_op").and_then(|node| node.attr("st_remote_op"))
         else {
             return self.log(Level::Error, format!("Query reply from {from} has no operation ID"));
@@ -96,131 +106,148 @@ impl Engine {
         let Some(list) = message.with("st-available-devices") else {
             return self.log(Level::Error, format!("Query reply from {from} has no device list"));
         };
-        let Some(operation) = self.operations.get_mut(id).filter(|operation| operation.ours) else {
+        let Some(operation) =
+            self.operations.get_mut(id).filter(|operation| operation.is_coordinated_here)
+        else {
             let text = format!("Query reply from {from} for unknown or expired operation {id}");
             return self.log(Level::Debug, text);
         };
-        if operation.state.is_over() || operation.state == State::Duplicate {
+        if operation.state.is_complete() || operation.state == State::Duplicate {
             return;
         }
         let id = Arc::clone(&operation.id);
-        if !operation.work.answered.insert(from.to_owned()) {
-            // What it says now may be about devices that others have used meanwhile.
+        if !operation.progress.replied.insert(from.to_owned()) {
+            // A second reply would offer devices again that have already been executed.
             return self
                 .log(Level::Debug, format!("Ignoring duplicate query reply from {from} for {id}"));
         }
         let action = operation.action.clone();
-        let helper = Helper::read(from, list, &action, &mut operation.work.automatic);
-        let count = helper.offers.len();
+        let peer =
+            CapablePeer::from_reply(from, list, &action, &mut operation.progress.required_devices);
+        let count = peer.offers.len();
         if count > 0 {
-            let helpers = &mut operation.work.helpers;
-            let at = helpers.partition_point(|other| other.offers.len() >= count);
-            helpers.insert(at, helper);
+            let capable_peers = &mut operation.progress.capable_peers;
+            let at = capable_peers.partition_point(|other| other.offers.len() >= count);
+            capable_peers.insert(at, peer);
         }
-        let (replies, expected) = (operation.work.answered.len(), operation.work.expected.len());
+        let (replies, expected) =
+            (operation.progress.replied.len(), operation.progress.expected_replies.len());
         let text = format!(
             "Query result {replies} of {expected} from {from} for {}/{} ({}) {id}",
-            operation.target(),
-            operation.current(),
-            counted(count, "device")
+            operation.target_name(),
+            operation.current_action(),
+            pluralize(count, "device")
         );
         self.log(Level::Info, text);
-        self.go_on_if_ready(now, &id, Some(from));
+        self.execute_if_ready(now, &id, Some(from));
     }
 
-    /// Begins as soon as nothing better can come.
-    fn go_on_if_ready(&mut self, now: Now, id: &Arc<str>, from: Option<&str>) {
+    /// Starts the execution if further replies cannot provide a better delegate. `from` is the peer
+    /// that has just replied.
+    fn execute_if_ready(&mut self, now: Now, id: &Arc<str>, from: Option<&str>) {
         let Some(operation) = self.operations.get(id) else { return };
         if operation.state != State::Querying {
             return;
         }
-        let all = self.have_all_answered(operation);
+        let all_replied = self.have_all_replied(operation);
         if operation.has_topology() {
-            if all || self.has_all_of_topology(operation) {
-                self.ask_peer(now, id, None);
+            if all_replied || self.is_topology_covered(operation) {
+                self.request_next_action(now, id, None);
             }
             return;
         }
         if operation.action == "on" {
-            // All devices that unfence must do it: all must be known.
-            if all {
-                self.take_automatic(id);
-                self.ask_peer(now, id, None);
+            // [FENCE-2] Any peer may report a required device, so all replies are needed.
+            if all_replied {
+                self.use_required_devices_as_level(id);
+                self.request_next_action(now, id, None);
             }
             return;
         }
-        let of = |name: &str| operation.work.helpers.iter().find(|helper| helper.name == name);
-        let good = from.and_then(of).filter(|helper| {
-            !helper.name.eq_ignore_ascii_case(operation.target())
-                && helper.count(operation, true) > 0
+        let find_peer =
+            |name: &str| operation.progress.capable_peers.iter().find(|peer| peer.name == name);
+        let verified_peer = from.and_then(find_peer).filter(|peer| {
+            !peer.name.eq_ignore_ascii_case(operation.target_name())
+                && peer.usable_devices(operation, true) > 0
         });
-        if let Some(name) = good.map(|helper| helper.name.clone()) {
-            self.ask_peer(now, id, Some(&name));
-        } else if all {
-            self.ask_peer(now, id, None);
+        if let Some(name) = verified_peer.map(|peer| peer.name.clone()) {
+            self.request_next_action(now, id, Some(&name));
+        } else if all_replied {
+            self.request_next_action(now, id, None);
         }
     }
 
-    /// Without a topology the devices that every node needs are one.
-    fn take_automatic(&mut self, id: &Arc<str>) {
+    /// [FENCE-2] Makes the required devices of an unfencing without a topology into a single level,
+    /// so that all of them must succeed.
+    fn use_required_devices_as_level(&mut self, id: &Arc<str>) {
         let Some(operation) = self.operations.get_mut(id) else { return };
-        if !operation.work.automatic.is_empty() {
-            operation.asker.options |= pcmk_proto::fencer::options::TOPOLOGY;
-            operation.work.devices = std::mem::take(&mut operation.work.automatic);
+        if !operation.progress.required_devices.is_empty() {
+            operation.requester.options |= pcmk_proto::fencer::options::TOPOLOGY;
+            operation.progress.devices = std::mem::take(&mut operation.progress.required_devices);
         }
     }
 
-    /// Whether somebody else than the target has each device of the topology.
-    fn has_all_of_topology(&self, operation: &Operation) -> bool {
-        let target = operation.target();
-        let levels = self.topology.of(target, self.settings.matches, &self.nodes.attributes);
+    /// Whether each device in the target's topology is offered by some peer. The target itself
+    /// counts only for unfencing.
+    fn is_topology_covered(&self, operation: &Operation) -> bool {
+        let target = operation.target_name();
+        let levels =
+            self.topology.levels_for(target, self.settings.matches, &self.nodes.attributes);
         let Some(levels) = levels else { return false };
-        let fences = is_fencing(operation.current());
-        let has = |helper: &Helper, device: &str| {
-            !(fences && helper.name.eq_ignore_ascii_case(target))
-                && helper.can(operation, device, 0)
+        let fences = is_fencing(operation.current_action());
+        let offers = |peer: &CapablePeer, device: &str| {
+            !(fences && peer.name.eq_ignore_ascii_case(target))
+                && peer.can_execute(operation, device, 0)
         };
-        let helpers = &operation.work.helpers;
-        levels.values().flatten().all(|device| helpers.iter().any(|helper| has(helper, device)))
+        let capable_peers = &operation.progress.capable_peers;
+        levels
+            .values()
+            .flatten()
+            .all(|device| capable_peers.iter().any(|peer| offers(peer, device)))
     }
 
-    /// Fencers have come or gone: perhaps nobody is left who could still answer.
-    pub(in crate::engine) fn peers_changed(&mut self, now: Now) {
-        let asks = |operation: &&Operation| operation.ours && operation.state == State::Querying;
-        let asking: Vec<Arc<str>> =
-            self.operations.values().filter(asks).map(|o| Arc::clone(&o.id)).collect();
-        for id in asking {
-            self.go_on_if_ready(now, &id, None);
+    /// Rechecks the pending queries after a membership change, because the last peer whose reply
+    /// was missing may have left.
+    pub(in crate::engine) fn on_peers_changed(&mut self, now: Now) {
+        let is_querying = |operation: &&Operation| {
+            operation.is_coordinated_here && operation.state == State::Querying
+        };
+        let querying: Vec<Arc<str>> =
+            self.operations.values().filter(is_querying).map(|o| Arc::clone(&o.id)).collect();
+        for id in querying {
+            self.execute_if_ready(now, &id, None);
         }
     }
 
-    /// Not all have answered in time.
-    pub(in crate::engine) fn query_timed_out(&mut self, now: Now, id: &Arc<str>) {
+    /// Continues with the replies that have arrived, or fails if there is no way to fence the
+    /// target.
+    pub(in crate::engine) fn on_query_timeout(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get(id) else { return };
         if operation.state != State::Querying {
             return;
         }
-        if operation.work.helpers.is_empty() && !self.by_watchdog(operation, operation.work.next())
+        if operation.progress.capable_peers.is_empty()
+            && !self.can_use_watchdog(operation, operation.progress.current_device())
         {
             let reason = "No capable peers replied to device query within timeout";
-            let verdict = Verdict::failed(pcmk_types::ExecStatus::Timeout, reason);
-            return self.fail(now, id, verdict);
+            let result = Verdict::failed(pcmk_types::ExecStatus::Timeout, reason);
+            return self.fail(now, id, result);
         }
         if operation.action == "on" && !operation.has_topology() {
-            self.take_automatic(id);
+            self.use_required_devices_as_level(id);
         }
-        self.ask_peer(now, id, None);
+        self.request_next_action(now, id, None);
     }
 
-    /// Whether peers may still answer.
-    pub(super) fn is_asking(&self, operation: &Operation) -> bool {
-        let open = self.alarms.is_armed(&Wake::Query(Arc::clone(&operation.id)));
-        open && !self.have_all_answered(operation)
+    /// Whether further replies to the operation's query may arrive.
+    pub(super) fn awaits_query_replies(&self, operation: &Operation) -> bool {
+        let is_open = self.timers.is_armed(&Timer::Query(Arc::clone(&operation.id)));
+        is_open && !self.have_all_replied(operation)
     }
 
-    /// Whether everybody has answered who was asked and is still there.
-    fn have_all_answered(&self, operation: &Operation) -> bool {
-        let Work { expected, answered, .. } = &operation.work;
+    /// Whether every queried peer that is still active has replied.
+    fn have_all_replied(&self, operation: &Operation) -> bool {
+        let Progress { expected_replies: expected, replied: answered, .. } = &operation.progress;
         expected.intersection(&self.peers).all(|peer| {
             answered.contains(peer) || answered.iter().any(|name| name.eq_ignore_ascii_case(peer))
         })

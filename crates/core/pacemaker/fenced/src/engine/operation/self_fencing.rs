@@ -1,4 +1,5 @@
-//! Operations that wait for the target's watchdog.
+//! Watchdog fencing: operations that wait for the target to reset itself, and the conditions under
+//! which that counts as success.
 
 use std::sync::Arc;
 
@@ -7,38 +8,49 @@ use sansio::edge::Level;
 use sansio::{Now, mutant};
 
 use super::{Operation, State};
-use crate::engine::{Engine, Wake};
+use crate::engine::{Engine, Timer};
 
 impl Engine {
     /// Starts the wait for the target's watchdog.
     pub(super) fn wait_for_watchdog(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         operation.state = State::Executing;
-        let target = operation.target().to_owned();
-        let (action, by) = (operation.current().to_owned(), operation.asker.label().to_owned());
+        let target = operation.target_name().to_owned();
+        let (action, client) =
+            (operation.current_action().to_owned(), operation.requester.label().to_owned());
         let wait_s = self.watchdog.timeout_s();
         let text =
-            format!("Waiting {wait_s}s for {target} to self-fence ({action}) for client {by}");
+            format!("Waiting {wait_s}s for {target} to self-fence ({action}) for client {client}");
         self.log(Level::Notice, text);
         self.request_disconnect(&target);
         let at = self.watchdog.ended_by(now, &target);
-        self.alarms.arm(Wake::Watchdog(Arc::clone(id)), at);
+        self.timers.arm(Timer::Watchdog(Arc::clone(id)), at);
     }
 
-    /// [FENCE-5] The target has self-fenced if its watchdog timeout is shorter than the wait, and
-    /// it has been absent from this node's quorate partition for the whole wait.
-    pub(in crate::engine) fn watchdog_had_time(&mut self, now: Now, id: &Arc<str>) {
+    /// [FENCE-5] Decides, at the end of the wait, whether the target has reset itself.
+    ///
+    /// No device confirms a self-fencing, so success is assumed only if all of these hold:
+    /// - The target is not a peer, a Corosync member (FENCE-28) or a connected remote node. Any of
+    ///   these may still be feeding its watchdog.
+    /// - It is known to have a watchdog (FENCE-32).
+    /// - This node is quorate (FENCE-26), which proves that the target is not.
+    /// - The target has been absent, and this node quorate, for all of `stonith-watchdog-timeout`.
+    ///   If that began after the request, the wait is extended.
+    /// - That timeout is longer than sbd's, so the watchdog has had time to fire.
+    pub(in crate::engine) fn on_watchdog_timeout(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get(id) else { return };
-        let (target, by) = (operation.target().to_owned(), operation.asker.label().to_owned());
+        let (target, client) =
+            (operation.target_name().to_owned(), operation.requester.label().to_owned());
         let is_member =
             self.is_there(&target) || self.is_in_ring(&target) || self.is_hosted(&target);
         let is_there = is_member && !mutant::active("FENCE-5/remove");
         let until = self.watchdog.still_until(now, &target).filter(|_| !is_there);
         if let Some(until) = until.filter(|_| !mutant::active("FENCE-5/weaken")) {
-            return self.alarms.arm(Wake::Watchdog(Arc::clone(id)), until);
+            return self.timers.arm(Timer::Watchdog(Arc::clone(id)), until);
         }
-        let shorter = self.settings.sbd_timeout_ms.is_none_or(|sbd| sbd < self.watchdog.timeout_ms);
-        let why_not = if is_there {
+        let is_wait_long_enough =
+            self.settings.sbd_timeout_ms.is_none_or(|sbd| sbd < self.watchdog.timeout_ms);
+        let obstacle = if is_there {
             Some("The target is still connected to the cluster, so its watchdog has not reset it")
         } else if !self.is_known_to_have_watchdog(&target) {
             Some(
@@ -47,29 +59,29 @@ impl Engine {
             )
         } else if self.watchdog.majority_since().is_none() {
             Some("This node has no quorum, so the target may be quorate and still running")
-        } else if !shorter {
+        } else if !is_wait_long_enough {
             Some("stonith-watchdog-timeout must be longer than SBD_WATCHDOG_TIMEOUT")
         } else {
             None
         };
-        if let Some(reason) = why_not {
-            let verdict = Verdict::failed(pcmk_types::ExecStatus::Error, reason);
+        if let Some(reason) = obstacle {
+            let result = Verdict::failed(pcmk_types::ExecStatus::Error, reason);
             if operation.has_topology() && self.next_level(id) {
-                return self.ask_peer(now, id, None);
+                return self.request_next_action(now, id, None);
             }
-            return self.fail(now, id, verdict);
+            return self.fail(now, id, result);
         }
-        let text = format!("Self-fencing by {target} for {by} assumed complete | id={id}");
+        let text = format!("Self-fencing by {target} for {client} assumed complete | id={id}");
         self.log(Level::Notice, text);
         self.complete_self_fencing(now, id);
     }
 
-    /// Completes the operations that wait for the watchdog of a node that has booted again.
+    /// [FENCE-33] Completes the operations that wait for the watchdog of a node that has rebooted.
     pub(in crate::engine) fn on_rebooted(&mut self, now: Now, node: &str) {
-        let concerned =
-            self.operations.values().filter(|it| it.target().eq_ignore_ascii_case(node));
-        for id in concerned.map(|it| Arc::clone(&it.id)).collect::<Vec<_>>() {
-            if self.alarms.disarm(&Wake::Watchdog(Arc::clone(&id))) {
+        let operations =
+            self.operations.values().filter(|it| it.target_name().eq_ignore_ascii_case(node));
+        for id in operations.map(|it| Arc::clone(&it.id)).collect::<Vec<_>>() {
+            if self.timers.disarm(&Timer::Watchdog(Arc::clone(&id))) {
                 let text = format!("Self-fencing by {node} is complete: it has rebooted | id={id}");
                 self.log(Level::Notice, text);
                 self.complete_self_fencing(now, &id);
@@ -79,7 +91,7 @@ impl Engine {
 
     fn complete_self_fencing(&mut self, now: Now, id: &Arc<str>) {
         if self.operations.get(id).is_some_and(Operation::has_topology) {
-            self.device_done(now, id);
+            self.advance_in_level(now, id);
         } else {
             self.succeed(now, id);
         }

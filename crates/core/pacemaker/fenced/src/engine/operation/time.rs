@@ -1,4 +1,5 @@
-//! How long an operation may take: the sum of what all that may be tried may take.
+//! Calculates the timeouts of devices, delegates and whole operations, and reports the total to the
+//! client (FENCE-22).
 //!
 //! Source: `get_op_total_timeout()` of Pacemaker 2.1.9 and what it calls.
 
@@ -6,49 +7,53 @@ use std::sync::Arc;
 
 use pcmk_proto::fencer::{Message, SERVICE, options};
 
-use super::{Helper, Operation};
+use super::{CapablePeer, Operation};
 use crate::engine::device::{WATCHDOG, is_fencing};
 use crate::engine::{Deed, Engine};
 
 impl Engine {
-    /// Whether the target's own watchdog can do it: with this device, or where no device is
-    /// said.
-    pub(super) fn by_watchdog(&self, operation: &Operation, device: Option<&str>) -> bool {
+    /// Whether the target's watchdog can perform the current action. `device` must be the watchdog
+    /// device or unspecified.
+    pub(super) fn can_use_watchdog(&self, operation: &Operation, device: Option<&str>) -> bool {
         device.is_none_or(|device| device == WATCHDOG)
-            && is_fencing(operation.current())
+            && is_fencing(operation.current_action())
             && operation.target.as_deref().is_some_and(|target| self.watchdog.covers(target))
     }
 
+    /// Raises a timeout to `stonith-watchdog-timeout` if the action may use the watchdog.
     fn at_least_watchdog(
         &self,
         operation: &Operation,
         timeout_s: i64,
         device: Option<&str>,
     ) -> i64 {
-        if self.by_watchdog(operation, device) {
+        if self.can_use_watchdog(operation, device) {
             timeout_s.max(self.watchdog.timeout_s())
         } else {
             timeout_s
         }
     }
 
-    /// Of one device, with a peer or with none known yet; in seconds.
+    /// The timeout of one device, as `peer` has reported it or else as the request specifies it.
     pub(super) fn device_timeout_s(
         &self,
         operation: &Operation,
-        helper: Option<&Helper>,
+        peer: Option<&CapablePeer>,
         device: Option<&str>,
         with_delay: bool,
     ) -> i64 {
-        let usual_s = self.at_least_watchdog(operation, operation.timeout_s, device);
-        let offer = helper.zip(device).and_then(|(helper, device)| helper.offers.get(device));
-        let Some(offer) = offer else { return usual_s };
-        let at = operation.work.phase.at();
-        let own_s = offer.timeout_s[at];
-        let timeout_s =
-            if own_s > 0 { self.at_least_watchdog(operation, own_s, device) } else { usual_s };
-        let delay_s = match offer.delay_max_s[at] {
-            0 => offer.delay_base_s[at],
+        let default_s = self.at_least_watchdog(operation, operation.timeout_s, device);
+        let offer = peer.zip(device).and_then(|(peer, device)| peer.offers.get(device));
+        let Some(offer) = offer else { return default_s };
+        let phase_index = operation.progress.phase.index();
+        let configured_s = offer.timeout_s[phase_index];
+        let timeout_s = if configured_s > 0 {
+            self.at_least_watchdog(operation, configured_s, device)
+        } else {
+            default_s
+        };
+        let delay_s = match offer.delay_max_s[phase_index] {
+            0 => offer.delay_base_s[phase_index],
             max_s => max_s,
         };
         if with_delay && operation.delay_s >= 0 {
@@ -58,62 +63,81 @@ impl Engine {
         }
     }
 
-    /// Of all devices of a peer, one after the other; in seconds.
-    pub(super) fn helper_timeout_s(&self, operation: &Operation, helper: &Helper) -> i64 {
-        let at = operation.work.phase.at();
-        let left =
-            helper.offers.iter().filter(|(_, offer)| !offer.used[at] && !offer.disallowed[at]);
-        let each =
-            left.map(|(id, _)| self.device_timeout_s(operation, Some(helper), Some(id), true));
-        match each.fold(0_i64, i64::saturating_add) {
+    /// The time that a peer needs to try all its remaining devices in turn.
+    pub(super) fn peer_timeout_s(&self, operation: &Operation, peer: &CapablePeer) -> i64 {
+        let phase_index = operation.progress.phase.index();
+        let remaining = peer
+            .offers
+            .iter()
+            .filter(|(_, offer)| !offer.executed[phase_index] && !offer.disallowed[phase_index]);
+        let timeouts =
+            remaining.map(|(id, _)| self.device_timeout_s(operation, Some(peer), Some(id), true));
+        match timeouts.fold(0_i64, i64::saturating_add) {
             0 => operation.timeout_s,
             sum_s => sum_s,
         }
     }
 
-    /// Of all that may be tried; in seconds.
-    pub(super) fn total_timeout_s(&self, id: &Arc<str>, helper: Option<&Helper>) -> i64 {
+    /// The time for everything that the operation may try, including the requested delay. `peer` is
+    /// the delegate, which matters only without a topology.
+    pub(super) fn calculate_total_timeout_s(
+        &self,
+        id: &Arc<str>,
+        peer: Option<&CapablePeer>,
+    ) -> i64 {
         let Some(operation) = self.operations.get(id) else { return 0 };
         let target = operation.target.as_deref().unwrap_or_default();
-        let levels = self.topology.of(target, self.settings.matches, &self.nodes.attributes);
-        let total_s = match helper {
+        let levels =
+            self.topology.levels_for(target, self.settings.matches, &self.nodes.attributes);
+        let total_s = match peer {
             _ if operation.has_topology() => {
                 let mut devices: Vec<&String> = match levels {
                     Some(levels) => levels.values().flatten().collect(),
-                    None => operation.work.devices.iter().collect(),
+                    None => operation.progress.devices.iter().collect(),
                 };
-                if operation.current() == "on" {
-                    let more = operation.work.automatic.iter().filter(|id| !devices.contains(id));
-                    devices.extend(more.collect::<Vec<_>>());
+                if operation.current_action() == "on" {
+                    let required = operation
+                        .progress
+                        .required_devices
+                        .iter()
+                        .filter(|id| !devices.contains(id));
+                    devices.extend(required.collect::<Vec<_>>());
                 }
-                let each = devices.into_iter().map(|device| self.level_device_s(operation, device));
-                each.fold(0_i64, i64::saturating_add)
+                let timeouts = devices
+                    .into_iter()
+                    .map(|device| self.topology_device_timeout_s(operation, device));
+                timeouts.fold(0_i64, i64::saturating_add)
             }
-            Some(helper) => self.helper_timeout_s(operation, helper),
+            Some(peer) => self.peer_timeout_s(operation, peer),
             None => self.at_least_watchdog(operation, operation.timeout_s, None),
         };
         let total_s = if total_s > 0 { total_s } else { operation.timeout_s };
         total_s.saturating_add(operation.delay_s.max(0)).min(i64::from(i32::MAX))
     }
 
-    fn level_device_s(&self, operation: &Operation, device: &str) -> i64 {
-        let has = |helper: &&Helper| helper.can(operation, device, operation.needs());
-        match operation.work.helpers.iter().find(has) {
-            Some(helper) => self.device_timeout_s(operation, Some(helper), Some(device), true),
-            None if self.by_watchdog(operation, Some(device)) => self.watchdog.timeout_s(),
+    /// The timeout of a device in a topology, or 0 if no peer can execute it.
+    fn topology_device_timeout_s(&self, operation: &Operation, device: &str) -> i64 {
+        let can_execute =
+            |peer: &&CapablePeer| peer.can_execute(operation, device, operation.required_support());
+        match operation.progress.capable_peers.iter().find(can_execute) {
+            Some(peer) => self.device_timeout_s(operation, Some(peer), Some(device), true),
+            None if self.can_use_watchdog(operation, Some(device)) => self.watchdog.timeout_s(),
             None => 0,
         }
     }
 
-    /// Tells the client how long to wait, and those whose operations wait for this one.
+    /// Sends the total timeout to the operation's client and to the clients of its duplicates, so
+    /// that they wait long enough. Synchronous clients do not receive it.
     pub(super) fn report_timeout(&mut self, id: &Arc<str>, total_s: i64) {
         let Some(operation) = self.operations.get(id) else { return };
         let duplicates = operation.duplicates.clone();
-        let asker = &operation.asker;
-        let waits = asker.options & options::SYNC != 0;
-        if let (Some(node), Some(call), false) = (&asker.client_node, &asker.call, waits) {
-            let (node, call, client) = (node.clone(), call.clone(), asker.client.clone());
-            if self.is_own(&node) {
+        let requester = &operation.requester;
+        let is_sync = requester.options & options::SYNC != 0;
+        if let (Some(node), Some(call), false) =
+            (&requester.client_node, &requester.call_id, is_sync)
+        {
+            let (node, call, client) = (node.clone(), call.clone(), requester.client_id.clone());
+            if self.is_local(&node) {
                 self.update_timeout(&client, &call, total_s);
             } else {
                 let mut update = Message::new("stonith_command");
@@ -128,7 +152,7 @@ impl Engine {
         }
     }
 
-    /// Tells a client of this node how long to wait.
+    /// Sends a local client the new timeout of one of its calls.
     pub(in crate::engine) fn update_timeout(&mut self, client: &str, call: &str, total_s: i64) {
         if total_s == 0 {
             return;
