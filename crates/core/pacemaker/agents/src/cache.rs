@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::read::Metadata;
+use crate::metadata::Metadata;
 
 /// Identifies an agent by its standard, provider and type.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -34,11 +34,11 @@ mod cache;
 pub mod fence;
 pub mod linux_ha;
 pub mod lsb;
-mod read;
+mod metadata;
 pub mod standard;
 mod tolerant;
 pub mod unit;
 
 pub use cache::{AgentName, Cache};
-pub use read::{Action, Broken, Metadata, Parameter, Read, Standard, Uniqueness};
+pub use metadata::{Action, Broken, Metadata, Parameter, Read, Standard, Uniqueness};
 pub use tolerant::{Recovered, recover};

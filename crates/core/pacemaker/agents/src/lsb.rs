@@ -122,7 +122,7 @@ fn truncate_line(line: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::read::{Metadata, Standard};
+    use crate::metadata::{Metadata, Standard};
 
     const SCRIPT: &str = "#!/bin/sh\n# Provides: not this\n### BEGIN INIT INFO\n\
         # Provides:          web\n# Required-Start:    $network <fs>\n# Short-Description: Serves\u{e4}\n\

@@ -43,7 +43,7 @@ pub fn metadata(name: &str, description: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::read::{Metadata, Standard};
+    use crate::metadata::{Metadata, Standard};
 
     #[test]
     fn a_units_line_is_its_description() {

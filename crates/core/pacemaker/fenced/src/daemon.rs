@@ -18,9 +18,9 @@ use sansio::edge::{Conn, Daemon, Input, Level, Output};
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox};
 
 use crate::config::Config;
-use crate::configured::{Configured, Reading};
 use crate::engine::{Deed, Engine, Settings};
 use crate::permit::unfenced_recovery;
+use crate::read_config::{Configured, Reading};
 use clients::Session;
 
 /// Of one input: everything that waits ends, and every client is told.

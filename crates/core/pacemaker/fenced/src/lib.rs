@@ -18,18 +18,18 @@
 //! Sources: `daemons/fenced` and `lib/fencing` of Pacemaker 2.1.9 and 2.1.5, and Debian's
 //! fencer as observed.
 
-mod alarms;
 mod config;
-mod configured;
 mod daemon;
 pub mod engine;
 mod permit;
+mod read_config;
 mod record;
+mod timers;
 
 pub use config::Config;
-pub use configured::{Configured, Reading};
 pub use daemon::Fencer;
 pub use engine::Engine;
+pub use read_config::{Configured, Reading};
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[

@@ -14,8 +14,8 @@ use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets, setup};
 
 use super::Fencer;
-use crate::configured::{Configured, Reading};
 use crate::engine::{Level, Nodes, Whom};
+use crate::read_config::{Configured, Reading};
 
 /// The longest text in a recording. A longer one indicates a damaged file.
 const MAX_TEXT_BYTES: usize = 1 << 30;

@@ -14,7 +14,7 @@ mod tests;
 
 use ha_xml::{Document, Kind, NodeId};
 
-use crate::read::Broken;
+use crate::metadata::Broken;
 use scan::{Scanner, Tag, Token};
 
 /// The largest metadata that is read, in bytes.

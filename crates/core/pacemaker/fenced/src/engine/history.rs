@@ -11,8 +11,8 @@ use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level;
 
-use super::answers::Notice;
 use super::operation::{Operation, State};
+use super::replies::Notice;
 use super::{Deed, Engine, epoch_s};
 
 /// The limit of completed operations. When it is exceeded, only the newest half is kept.

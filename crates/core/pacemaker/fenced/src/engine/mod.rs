@@ -10,17 +10,16 @@
 //! Every node has a record of every operation, by what the owner tells; only the owner
 //! acts on it. A result counts for clients when it comes back in the group's order.
 
-mod agents;
-mod answers;
-mod checks;
 mod command;
-mod coverage;
 mod device;
-mod evidence;
+mod fencing_config;
 mod history;
 mod inspect;
+mod metadata;
 mod operation;
+mod param_checks;
 mod registry;
+mod replies;
 mod requests;
 mod search;
 mod spawn;
@@ -28,6 +27,7 @@ mod spawn;
 mod tests;
 mod topology;
 mod watchdog;
+mod watchdog_evidence;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -37,19 +37,19 @@ use pcmk_types::FeatureSet;
 use sansio::edge::{Child, ChildEvent, Level as LogLevel, Spawn};
 use sansio::{Mono, Now, Outbox, Rng};
 
-use self::answers::Requester;
-use crate::alarms::Timers;
-use agents::CapabilityCache;
+use self::replies::Requester;
+use crate::timers::Timers;
 use command::{Command, CommandId};
 use device::Device;
+use metadata::CapabilityCache;
 use operation::Operation;
 use search::{Search, SearchId};
 use topology::Topology;
 use watchdog::Watchdog;
 
-pub use answers::Notice;
-pub use coverage::Reach;
 pub use device::WATCHDOG;
+pub use fencing_config::Reach;
+pub use replies::Notice;
 pub use topology::{Level, Matches, Whom};
 
 /// Worst case of one input: everything that waits ends, and everybody is told.
@@ -182,7 +182,7 @@ pub struct Engine {
     /// The levels of the CIB when it was last read.
     cib_levels: Vec<Level>,
     watchdog: Watchdog,
-    evidence: evidence::Evidence,
+    evidence: watchdog_evidence::Evidence,
     commands: BTreeMap<CommandId, Command>,
     searches: BTreeMap<SearchId, Search>,
     /// The configuration is being read: who asks for devices waits.
@@ -218,7 +218,7 @@ impl Engine {
             topology: Topology::default(),
             cib_levels: Vec::new(),
             watchdog: Watchdog::default(),
-            evidence: evidence::Evidence::default(),
+            evidence: watchdog_evidence::Evidence::default(),
             commands: BTreeMap::new(),
             searches: BTreeMap::new(),
             reading: false,

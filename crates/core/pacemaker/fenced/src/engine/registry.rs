@@ -9,13 +9,13 @@ use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
-use super::answers::Notice;
 use super::command::device_removed;
 use super::device::{Device, WATCHDOG, is_watchdog_agent};
+use super::replies::Notice;
 use super::search::SearchId;
 use super::topology::{Level, Topology};
-use super::{Engine, Timer, checks, pluralize};
-use crate::configured::Configured;
+use super::{Engine, Timer, param_checks, pluralize};
+use crate::read_config::Configured;
 
 /// A client cannot register a new device when this many exist.
 const MAX_DEVICES: usize = 10_000;
@@ -148,7 +148,7 @@ impl Engine {
         let is_unchanged = self.devices.get(&id).is_some_and(is_same);
         if !is_unchanged {
             let mut device = Device::new(def);
-            for text in action_warnings.into_iter().chain(checks::warnings(&device)) {
+            for text in action_warnings.into_iter().chain(param_checks::warnings(&device)) {
                 self.log(LogLevel::Warning, text);
             }
             if let Some(old) = self.devices.remove(&id) {

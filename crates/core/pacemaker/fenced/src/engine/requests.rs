@@ -9,10 +9,10 @@ use pcmk_types::codes::ExitCode;
 use sansio::edge::Level as LogLevel;
 use sansio::{Now, mutant};
 
-use super::answers::{Notice, Requester};
 use super::command::{Command, CommandId, CommandPurpose};
 use super::device::WATCHDOG;
 use super::operation::State;
+use super::replies::{Notice, Requester};
 use super::search::{Search, SearchPurpose};
 use super::topology::{Level, Whom};
 use super::{Client, Deed, Engine, epoch_s, targeting};

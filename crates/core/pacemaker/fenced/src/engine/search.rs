@@ -10,9 +10,9 @@ use pcmk_proto::fencer::{Verdict, options};
 use sansio::Now;
 use sansio::edge::Level;
 
-use super::answers::Requester;
 use super::command::{Command, CommandId, CommandPurpose};
 use super::device::{HostCheck, TargetList, contains_ignore_case};
+use super::replies::Requester;
 use super::{Engine, epoch_s, pluralize, spawn};
 
 /// How long the output of an agent's `list` action is cached.

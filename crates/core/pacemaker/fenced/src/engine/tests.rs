@@ -9,7 +9,7 @@ use sansio::Wall;
 use sansio::edge::Said;
 
 use super::*;
-use crate::configured::Configured;
+use crate::read_config::Configured;
 
 const METADATA: &str = "<!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>\
     <resource-agent><longdesc>this & that</longdesc><parameters><parameter name='nodeid'/>\

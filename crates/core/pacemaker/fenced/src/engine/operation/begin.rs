@@ -8,7 +8,7 @@ use sansio::Now;
 use sansio::edge::Level;
 
 use super::{Operation, Phase, Progress, State};
-use crate::engine::answers::Requester;
+use crate::engine::replies::Requester;
 use crate::engine::{Deed, Engine, Timer, duration_s, epoch_s, targeting, with_margin};
 
 /// A merged operation waits for this many timeouts of the operation that it was merged with.

@@ -9,8 +9,8 @@ use sansio::edge::Level;
 use sansio::{Now, mutant};
 
 use super::{Operation, Phase, State};
-use crate::engine::answers::{Notice, Requester};
 use crate::engine::device::Device;
+use crate::engine::replies::{Notice, Requester};
 use crate::engine::spawn::runs_on_target_only;
 use crate::engine::{Deed, Engine, Timer, epoch_s, targeting};
 

@@ -16,12 +16,12 @@
 //! broadcast is delivered.
 
 mod begin;
-mod choose;
+mod delegate;
 mod finish;
 mod overlap;
 mod query;
 mod self_fencing;
-mod time;
+mod timeouts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,8 +31,8 @@ use ha_xml::NodeRef;
 use pcmk_proto::fencer::{Verdict, integer};
 use sansio::{Mono, Now};
 
-use super::answers::Requester;
 use super::epoch_s;
+use super::replies::Requester;
 
 /// The timeout for each device, if the request specifies none.
 const TIMEOUT_S: i64 = 60;

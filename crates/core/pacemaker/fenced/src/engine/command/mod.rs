@@ -19,8 +19,8 @@ use pcmk_proto::fencer::Verdict;
 use sansio::edge::{ChildEvent, Level};
 use sansio::{Mono, Now, mutant};
 
-use super::answers::Requester;
 use super::device::{Delay, WATCHDOG, is_fencing, is_watchdog_agent};
+use super::replies::Requester;
 use super::search::SearchId;
 use super::{ChildPurpose, Deed, Engine, Timer, duration_s, pluralize, targeting};
 
