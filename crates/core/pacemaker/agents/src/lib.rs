@@ -19,11 +19,11 @@
 //!   </parameter></parameters>
 //!   <actions><action name="monitor" interval="10s" timeout="20s"/>
 //!   <action name="reload-agent" timeout="5s"/></actions></resource-agent>"#;
-//! let read = Metadata::read(Standard::Ocf, text).unwrap();
-//! assert!(read.metadata.supports_reload_agent());
-//! let port = read.metadata.parameter("port").unwrap();
+//! let parsed = Metadata::parse(Standard::Ocf, text).unwrap();
+//! assert!(parsed.metadata.supports_reload_agent());
+//! let port = parsed.metadata.parameter("port").unwrap();
 //! assert_eq!((port.reloadable, port.default.as_deref()), (true, Some("80")));
-//! assert!(read.complaints.is_empty());
+//! assert!(parsed.warnings.is_empty());
 //! ```
 //!
 //! Sources: the OCF Resource Agent API 1.1, and `daemons/controld/controld_metadata.c` of Pacemaker
@@ -40,5 +40,5 @@ mod tolerant;
 pub mod unit;
 
 pub use cache::{AgentName, Cache};
-pub use metadata::{Action, Broken, Metadata, Parameter, Read, Standard, Uniqueness};
-pub use tolerant::{Recovered, recover};
+pub use metadata::{Action, Metadata, Parameter, Read, Standard, Uniqueness};
+pub use tolerant::{MetadataError, Recovered, recover};

@@ -6,7 +6,7 @@ use ha_xml::NodeRef;
 use pcmk_types::boolean::is_true;
 use pcmk_types::version::compare_versions;
 
-use crate::tolerant::{Recovered, recover};
+use crate::tolerant::{MetadataError, Recovered, recover};
 
 /// The latest supported version of the OCF standard.
 const OCF_VERSION: &str = "1.1";
@@ -98,36 +98,17 @@ pub struct Read {
     pub complaints: Vec<String>,
 }
 
-/// A description that cannot be used at all, and why.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broken(pub(crate) String);
-
-impl Broken {
-    /// The output's first element is `name`, and it is not agent metadata.
-    pub fn wrong_root(name: &str) -> Self {
-        Self(format!("Metadata begins with <{name}>, not <resource-agent>"))
-    }
-}
-
-impl std::fmt::Display for Broken {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for Broken {}
-
 impl Metadata {
     /// Parses the output of an agent's `meta-data` action.
     ///
     /// # Errors
     /// The text contains no `resource-agent` element, or is too large.
     #[deprecated = "later:read=parse"]
-    pub fn read(standard: Standard, text: &str) -> Result<Read, Broken> {
+    pub fn read(standard: Standard, text: &str) -> Result<Read, MetadataError> {
         let Recovered { document, repair } = recover(text.as_bytes())?;
         let root = document.root();
         if !root.is("resource-agent") {
-            return Err(Broken::wrong_root(root.name()));
+            return Err(MetadataError::WrongRoot { name: root.name().to_owned() });
         }
         let mut parsed = Read::default();
         parsed.complaints.extend(repair.map(|what| format!("Metadata was repaired: {what}")));

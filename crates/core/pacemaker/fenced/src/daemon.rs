@@ -1,12 +1,12 @@
-//! The fencer behind the daemon's edge: who is connected, which peers there are, what the
-//! CIB says.
+//! The daemon, which connects the [`Engine`] to IPC clients, to the CPG group and to the CIB.
 
 mod clients;
+mod config_loader;
 #[cfg(test)]
 mod tests;
 mod watchdog_file;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use messaging::cluster::{Destination, Kind, PeerEvent, Received};
@@ -14,67 +14,61 @@ use messaging::cpg::{Cluster, Event, Routed, SendError};
 use messaging::ipc::{Clients, Users};
 use pcmk_proto::cib::copy::{self, CibCopy};
 use pcmk_proto::fencer::{Message, SERVICE};
-use sansio::edge::{Conn, Daemon, Input, Level, Output};
-use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox};
+use sansio::edge::{Conn, Daemon, Frame, Input, Level, Output};
+use sansio::{Core, Mono, Now, Outbox};
 
 use crate::config::Config;
-use crate::engine::{Deed, Engine, Settings};
+use crate::engine::{Configured, Deed, Engine, Settings};
 use crate::permit::unfenced_recovery;
-use crate::read_config::{Configured, Reading};
-use clients::Session;
+use crate::read_config::{ReadConfigError, Reading};
+use clients::{ClientRequest, Sessions};
+use config_loader::ConfigLoader;
+use watchdog_file::WatchdogFile;
 
-/// Of one input: everything that waits ends, and every client is told.
-const OUTBOX: usize = 1 << 21;
+/// The most outputs of one input, which may complete all pending work and notify every client.
+const MAX_OUTPUTS: usize = 1 << 21;
 
-/// The statuses with which the daemon ends.
+/// Exit statuses, which are Pacemaker's `CRM_EX_FATAL` and `CRM_EX_PANIC`.
 mod exit {
     pub(super) const FATAL: u8 = 100;
     pub(super) const PANIC: u8 = 101;
 }
 
-/// The daemon. See the module's header.
+type Outputs = Outbox<Output<Reading>>;
+
+/// The core of `pacemaker-fenced`.
 pub struct Fencer {
     config: Config,
-    /// There once this node's name is known.
+    /// `None` until the cluster layer has reported this node's name.
     engine: Option<Engine>,
+    /// `None` in stand-alone mode.
     cluster: Option<Cluster>,
     cib: Option<CibCopy>,
-    clients: Clients,
-    users: Arc<dyn Users>,
-    patterns: Option<&'static dyn sched_model::Patterns>,
-    sessions: BTreeMap<Conn, Session>,
-    job: JobSlot,
-    /// The configuration has changed since it was last read.
-    changed: bool,
-    /// Devices that this node must not use, as they were last told.
-    refused: Vec<String>,
+    sessions: Sessions,
+    config_loader: ConfigLoader,
     /// The setting that rules out fast failover, as it was last logged.
     unfenced_recovery: Option<String>,
-    watchdog_file: watchdog_file::WatchdogFile,
-    leaving: bool,
-    out: Outbox<Output<Reading>>,
+    watchdog_file: WatchdogFile,
+    is_shutting_down: bool,
+    out: Outputs,
 }
 
 impl Fencer {
-    /// A daemon that has just come up.
+    /// Creates the fencer and begins to join the cluster. In stand-alone mode it is ready at once.
     pub fn new(now: Now, config: Config, users: Arc<dyn Users>) -> Self {
         let first_conn = config.cluster.as_ref().map_or(1, |cluster| cluster.first_conn);
         let cib = || CibCopy::new(config.codec, "stonith-ng", first_conn + messaging::cpg::CONNS);
+        let clients = Clients::new(config.codec, config.cluster_uid, config.settings.seed);
         let mut fencer = Self {
             engine: None,
             cluster: config.cluster.clone().map(Cluster::new),
             cib: config.with_cib.then(cib),
-            clients: Clients::new(config.codec, config.cluster_uid, config.settings.seed),
-            users,
-            patterns: None,
-            sessions: BTreeMap::new(),
-            job: JobSlot::default(),
-            changed: false,
-            refused: Vec::new(),
+            sessions: Sessions::new(clients, users),
+            config_loader: ConfigLoader::default(),
             unfenced_recovery: None,
-            watchdog_file: watchdog_file::WatchdogFile::default(),
-            leaving: false,
-            out: Outbox::with_bound(OUTBOX),
+            watchdog_file: WatchdogFile::default(),
+            is_shutting_down: false,
+            out: Outbox::with_bound(MAX_OUTPUTS),
             config,
         };
         match &mut fencer.cluster {
@@ -85,21 +79,28 @@ impl Fencer {
                     "Running in stand-alone mode without a cluster connection; use it only for \
                      tests",
                 );
-                fencer.begin(now, "localhost");
+                fencer.start_engine(now, "localhost");
             }
         }
         fencer.drain(now);
         fencer
     }
 
-    fn log(&mut self, level: Level, text: impl Into<String>) {
-        self.out.push(Output::Log { part: "fenced", level, text: text.into() });
+    /// Sets the matcher for `rsc-pattern` in location constraints on fence devices.
+    #[must_use]
+    pub fn with_patterns(mut self, patterns: &'static dyn sched_model::Patterns) -> Self {
+        self.config_loader.set_patterns(patterns);
+        self
     }
 
-    /// This node's name is known: clients can be served.
-    fn begin(&mut self, now: Now, own: &str) {
+    fn log(&mut self, level: Level, text: impl Into<String>) {
+        log(&mut self.out, level, text);
+    }
+
+    /// Creates the engine once this node's name is known, and starts to accept clients.
+    fn start_engine(&mut self, now: Now, node_name: &str) {
         let settings = Settings {
-            own: own.to_owned(),
+            own: node_name.to_owned(),
             alone: self.cluster.is_none(),
             ..self.config.settings.clone()
         };
@@ -113,34 +114,44 @@ impl Fencer {
         self.log(Level::Notice, "Pacemaker fencer successfully started and accepting connections");
     }
 
-    /// Carries out what the parts want done, until none wants anything.
+    /// Processes the outputs of the cluster connection, the CIB copy and the engine until none of
+    /// them has any, because each can cause further ones.
     fn drain(&mut self, now: Now) {
         loop {
             if let Some(output) = self.cluster.as_mut().and_then(Cluster::poll_output) {
                 match output.route() {
                     Routed::Output(output) => self.out.push(output),
-                    Routed::Event(event) => self.cluster_event(now, event),
+                    Routed::Event(event) => self.on_cluster_event(now, event),
                 }
             } else if let Some(output) = self.cib.as_mut().and_then(|cib| cib.poll_output(now)) {
                 match output {
                     copy::Routed::Output(output) => self.out.push(output),
-                    copy::Routed::Event(event) => self.cib_event(&event),
+                    copy::Routed::Event(event) => self.on_cib_event(&event),
                 }
-            } else if let Some(deed) = self.engine.as_mut().and_then(Engine::poll) {
-                self.carry_out(now, deed);
-            } else if self.changed && !self.job.is_busy() {
-                self.read_configuration(now);
+            } else if let Some(output) = self.engine.as_mut().and_then(Engine::poll) {
+                self.on_engine_output(now, output);
+            } else if self.config_loader.take_due() {
+                let cib = self.cib.as_ref().and_then(CibCopy::document);
+                if let Some((engine, cib)) = self.engine.as_mut().zip(cib) {
+                    let sbd_timeout_ms = self.config.settings.sbd_timeout_ms;
+                    self.config_loader.start(now, cib, sbd_timeout_ms, engine, &mut self.out);
+                }
             } else {
-                return self.sync_watchdog_file();
+                break;
             }
+        }
+        if let Some(known) = self.engine.as_ref().and_then(Engine::known_watchdogs) {
+            self.watchdog_file.sync(known, &mut self.out);
         }
     }
 
-    fn carry_out(&mut self, now: Now, deed: Deed) {
-        match deed {
+    fn on_engine_output(&mut self, now: Now, output: Deed) {
+        match output {
             Deed::Send { to, text } => self.send(now, to.as_deref(), &text),
-            Deed::Answer { client, sync, text } => self.answer(&client, sync, &text),
-            Deed::Notify { notice, text } => self.notify(notice, &text),
+            Deed::Answer { client, sync, text } => {
+                self.sessions.reply(&client, sync, &text, &mut self.out);
+            }
+            Deed::Notify { notice, text } => self.sessions.notify(notice, &text, &mut self.out),
             Deed::Spawn(spawn) => self.out.push(Output::Spawn(spawn)),
             Deed::Log { level, text } => self.log(level, text),
             Deed::Panic => {
@@ -153,7 +164,7 @@ impl Fencer {
         }
     }
 
-    /// Sends a message to the fencers of the cluster.
+    /// Sends a message to one peer, or to all fencers including this one.
     fn send(&mut self, now: Now, to: Option<&str>, text: &str) {
         let destination = match to {
             None => Some(Destination::All),
@@ -169,27 +180,29 @@ impl Fencer {
         let Some(cluster) = &mut self.cluster else { return };
         match cluster.send(now, destination, Kind::STONITH_NG, text.as_bytes()) {
             Ok(_) => {}
-            Err(SendError::Over) if self.leaving => {}
+            Err(SendError::Over) if self.is_shutting_down => {}
             Err(why) => {
                 self.log(Level::Error, format!("Could not send message to the cluster: {why}"));
             }
         }
     }
 
-    fn cluster_event(&mut self, now: Now, event: Event) {
+    fn on_cluster_event(&mut self, now: Now, event: Event) {
         match event {
             Event::Joined { name, .. } => {
-                self.begin(now, &name);
-                self.members(now);
+                self.start_engine(now, &name);
+                self.update_peers(now);
             }
-            Event::Message(message) => self.message(now, &message),
-            Event::Group { .. } => self.members(now),
+            Event::Message(message) => self.on_peer_message(now, &message),
+            Event::Group { .. } => self.update_peers(now),
             Event::Peer(event) => {
-                self.members(now);
-                if matches!(event, PeerEvent::Named { .. } | PeerEvent::State { .. }) {
-                    // Who has just come learns our name by any message.
+                self.update_peers(now);
+                let is_in_group = self.engine.is_some() && !self.is_shutting_down;
+                if is_in_group && matches!(event, PeerEvent::Named { .. } | PeerEvent::State { .. })
+                {
+                    // A peer that has just joined learns this node's name from any message.
                     let poke = format!("<stonith_command t=\"{SERVICE}\" st_op=\"poke\"/>");
-                    self.send_if_in(now, &poke);
+                    self.send(now, None, &poke);
                 }
             }
             Event::Quorum { quorate, members, idle, .. } => {
@@ -202,18 +215,18 @@ impl Fencer {
             }
             Event::Congested(_) | Event::NodeList { .. } => {}
             Event::Refused { why } => {
-                self.end(
+                self.log_and_exit(
                     exit::FATAL,
                     Level::Critical,
                     format!("Cannot sign in to the cluster... terminating: {why}"),
                 );
             }
-            Event::Lost { .. } | Event::Left if self.leaving => {
-                self.end(0, Level::Info, "Left the fencer's process group".into());
+            Event::Lost { .. } | Event::Left if self.is_shutting_down => {
+                self.log_and_exit(0, Level::Info, "Left the fencer's process group".into());
             }
             Event::Lost { why } => {
-                // The reference ends with 0 here, and is started again.
-                self.end(
+                // Pacemaker's fencer also exits with 0 here, and pacemakerd restarts it.
+                self.log_and_exit(
                     0,
                     Level::Critical,
                     format!("Lost connection to cluster layer, shutting down: {why}"),
@@ -223,22 +236,17 @@ impl Fencer {
         }
     }
 
-    fn send_if_in(&mut self, now: Now, text: &str) {
-        if self.engine.is_some() && !self.leaving {
-            self.send(now, None, text);
-        }
-    }
-
-    fn end(&mut self, code: u8, level: Level, text: String) {
+    fn log_and_exit(&mut self, code: u8, level: Level, text: String) {
         self.log(level, text);
         self.out.push(Output::Exit { code });
     }
 
-    /// Which fencers are there.
-    fn members(&mut self, now: Now) {
+    /// Gives the engine the active peers, and the names of all known nodes.
+    fn update_peers(&mut self, now: Now) {
         let (Some(engine), Some(cluster)) = (&mut self.engine, &self.cluster) else { return };
-        let there = cluster.peers().iter().filter(|(_, peer)| peer.is_active());
-        let mut names: BTreeSet<String> = there.filter_map(|(_, peer)| peer.name.clone()).collect();
+        let active = cluster.peers().iter().filter(|(_, peer)| peer.is_active());
+        let mut names: BTreeSet<String> =
+            active.filter_map(|(_, peer)| peer.name.clone()).collect();
         names.insert(engine.own().to_owned());
         let known = cluster.peers().iter();
         let known = known.filter_map(|(_, peer)| Some((peer.node?.0, peer.name.clone()?)));
@@ -246,7 +254,9 @@ impl Fencer {
         engine.members(now, names);
     }
 
-    fn message(&mut self, now: Now, received: &Received) {
+    /// Handles a CPG message. The engine's safety rules rely on the sender's name (FENCE-9), so a
+    /// message is dropped if that is unknown or contradicts Corosync's node list.
+    fn on_peer_message(&mut self, now: Now, received: &Received) {
         let listed =
             self.cluster.as_ref().and_then(|cluster| cluster.peers().listed_name(received.node));
         let Some(from) = received.name.clone().or_else(|| listed.map(str::to_owned)) else {
@@ -278,17 +288,19 @@ impl Fencer {
         }
     }
 
-    fn cib_event(&mut self, event: &copy::Event) {
+    fn on_cib_event(&mut self, event: &copy::Event) {
         if matches!(event, copy::Event::Changed { configuration: true }) {
-            self.changed = true;
+            self.config_loader.invalidate();
         }
         if !matches!(event, copy::Event::Changed { configuration: false }) {
-            self.update_permit(*event != copy::Event::Outdated);
+            self.update_fast_failover_permit(*event != copy::Event::Outdated);
         }
     }
 
-    /// [FAST-4] A withdrawal must not wait for the job that reads the devices.
-    fn update_permit(&mut self, is_current: bool) {
+    /// [FAST-4] Permits Corosync's fast failover only while the CIB copy is current and all
+    /// recovery requires confirmed fencing. This does not wait for the job that reads the devices,
+    /// because the permit must be withdrawn as soon as an unsafe setting can take effect.
+    fn update_fast_failover_permit(&mut self, is_current: bool) {
         let Some(cluster) = &mut self.cluster else { return };
         let cib = self.cib.as_ref().and_then(CibCopy::document).filter(|_| is_current);
         let setting = cib.and_then(|cib| unfenced_recovery(cib.root()));
@@ -302,64 +314,27 @@ impl Fencer {
         self.unfenced_recovery = setting;
     }
 
-    /// Sets the matcher for `rsc-pattern` in location constraints on fencing devices.
-    #[must_use]
-    pub fn with_patterns(self, patterns: &'static dyn sched_model::Patterns) -> Self {
-        Self { patterns: Some(patterns), ..self }
-    }
-
-    /// Has the scheduler's rules find out what the configuration says for this node.
-    fn read_configuration(&mut self, now: Now) {
-        self.changed = false;
-        let (Some(engine), Some(cib)) =
-            (&mut self.engine, self.cib.as_ref().and_then(CibCopy::document))
-        else {
-            return;
-        };
-        let reading = Reading {
-            cib: cib.snapshot(),
-            patterns: self.patterns,
-            own: engine.own().to_owned(),
-            now: now.wall.0.div_euclid(1_000_000_000),
-            utc_offset_s: now.utc_offset_s,
-            sbd_timeout_ms: self.config.settings.sbd_timeout_ms,
-        };
-        if let Some(id) = self.job.start(0) {
-            engine.begin_config_read();
-            self.out.push(Output::Job { id, job: reading });
-        }
-    }
-
-    fn read(&mut self, now: Now, id: JobId, outcome: Result<Configured, String>) {
-        if !self.job.finish(id, 0) {
-            return;
-        }
-        let configured = match outcome {
-            Ok(configured) => {
-                if configured.ignored_devices != self.refused {
-                    self.refused.clone_from(&configured.ignored_devices);
-                    for why in configured.ignored_devices.clone() {
-                        self.log(Level::Info, why);
-                    }
+    fn on_client_frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
+        match self.sessions.on_frame(conn, frame, &mut self.out) {
+            Some(ClientRequest::Engine(client, message)) => {
+                if let Some(engine) = &mut self.engine {
+                    engine.client(now, &client, &message);
                 }
-                Some(configured)
             }
-            Err(why) => {
-                let text = format!(
-                    "Keeping the current fence devices because the CIB could not be read: {why}"
-                );
-                self.log(Level::Error, text);
-                None
+            Some(ClientRequest::PurgeNode(client, mut message)) if client.privileged => {
+                let node = self.engine.as_ref().map(Engine::own).unwrap_or_default();
+                message.set("t", SERVICE).set("st_op", "rm_node_cache");
+                message.set("st_clientid", &client.id).set("st_clientname", &client.name);
+                message.set("st_clientnode", node);
+                self.send(now, None, &message.text());
             }
-        };
-        if let Some(engine) = &mut self.engine {
-            engine.configured(now, configured);
+            Some(ClientRequest::PurgeNode(..)) | None => {}
         }
     }
 
     fn stop(&mut self, now: Now) {
-        self.log(Level::Info, format!("Terminating with {} clients", self.sessions.len()));
-        self.leaving = true;
+        self.log(Level::Info, format!("Terminating with {} clients", self.sessions.count()));
+        self.is_shutting_down = true;
         match &mut self.cluster {
             Some(cluster) => cluster.leave(now),
             None => self.out.push(Output::Exit { code: 0 }),
@@ -367,17 +342,21 @@ impl Fencer {
     }
 }
 
-/// Where the messages of a node go.
+fn log(out: &mut Outputs, level: Level, text: impl Into<String>) {
+    out.push(Output::Log { part: "fenced", level, text: text.into() });
+}
+
+/// The CPG address of a peer, or `None` if the peer cache has no node with this name.
 fn destination(cluster: &Cluster, name: &str) -> Option<Destination> {
-    let is = |own: &str| own.eq_ignore_ascii_case(name);
+    let is_match = |known: &str| known.eq_ignore_ascii_case(name);
     let mut peers = cluster.peers().iter();
-    let (_, peer) = peers.find(|(_, peer)| peer.name.as_deref().is_some_and(is))?;
+    let (_, peer) = peers.find(|(_, peer)| peer.name.as_deref().is_some_and(is_match))?;
     let node = peer.node.map_or(0, |node| node.0);
     Some(Destination::Node { node, name: peer.name.clone() })
 }
 
 impl Core for Fencer {
-    type Input = Input<Result<Configured, String>>;
+    type Input = Input<Result<Configured, ReadConfigError>>;
     type Output = Output<Reading>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
@@ -390,18 +369,46 @@ impl Core for Fencer {
             None => input,
         };
         match input {
-            Some(Input::Accepted { conn, service, peer }) => self.accepted(conn, &service, peer),
-            Some(Input::Frame { conn, frame }) => self.frame(now, conn, &frame),
-            Some(Input::Closed { conn, .. }) => self.closed(conn),
-            Some(Input::Blocked(conn)) => self.blocked(conn),
+            Some(Input::Accepted { conn, .. }) if self.is_shutting_down => {
+                let why = "the fencer is shutting down".to_owned();
+                self.out.push(Output::Close { conn, why });
+            }
+            Some(Input::Accepted { conn, service, peer }) => {
+                self.sessions.on_accepted(conn, &service, peer);
+            }
+            Some(Input::Frame { conn, frame }) => self.on_client_frame(now, conn, &frame),
+            Some(Input::Closed { conn, .. }) => self.sessions.on_closed(conn),
+            Some(Input::Blocked(conn)) => self.sessions.on_blocked(conn, &mut self.out),
             Some(Input::Child { child, event }) => {
                 if let Some(engine) = &mut self.engine {
                     engine.child(now, child, &event);
                 }
             }
-            Some(Input::JobDone { id, outcome }) => self.read(now, id, outcome),
-            Some(Input::JobFailed { id, why }) => self.read(now, id, Err(why)),
-            Some(Input::FilesDone { outcome, .. }) => self.on_watchdog_file(outcome),
+            Some(Input::JobDone { id, outcome }) => {
+                self.config_loader.on_job_done(
+                    now,
+                    id,
+                    outcome,
+                    self.engine.as_mut(),
+                    &mut self.out,
+                );
+            }
+            Some(Input::JobFailed { id, why }) => {
+                let outcome = Err(ReadConfigError::Reported { message: why });
+                self.config_loader.on_job_done(
+                    now,
+                    id,
+                    outcome,
+                    self.engine.as_mut(),
+                    &mut self.out,
+                );
+            }
+            Some(Input::FilesDone { outcome, .. }) => {
+                let stored = self.watchdog_file.on_done(outcome, &mut self.out);
+                if let Some((engine, stored)) = self.engine.as_mut().zip(stored) {
+                    engine.restore_watchdogs(stored);
+                }
+            }
             Some(Input::Stop) => self.stop(now),
             Some(Input::Reload) => self.out.push(Output::ReopenLogs),
             _ => {}

@@ -1,19 +1,21 @@
-//! The fencer: the part that keeps data from being written twice.
+//! The core of `pacemaker-fenced`. Fencing ensures that a node runs no resources, so that the
+//! cluster can start them elsewhere without corrupting shared data.
 //!
-//! It knows fence devices, asks all nodes which of theirs can fence a target, has one of
-//! them do it, and tells everybody what came of it. When in doubt it says "not fenced".
+//! The fencer keeps the fence devices and the topology. For each request, it queries all nodes for
+//! devices that can fence the target, has a delegate execute them, and broadcasts the result. When
+//! in doubt, it reports that the target is not fenced.
 //!
 //! ```text
-//!   clients ─▶ [Fencer] ─ owns ─▶ [Engine] ─▶ agents to start
-//!   peers   ─▶    │                  ▲
-//!   CIB     ─▶    └─ [Reading] ──────┘  devices, topology: what the configuration says
+//!   clients ─▶ Fencer ─ owns ─▶ Engine ─▶ fence agents
+//!   peers   ─▶   │                 ▲
+//!   CIB     ─▶   └─ ReadConfigJob ─┘ devices and topology
 //! ```
 //!
-//! [`Engine`] is all of the protocol and none of the transport: names of peers, texts,
-//! children and time. [`Fencer`] puts it behind the daemon's edge. Which devices this
-//! node may use is decided by the scheduler's own rules, in a job ([`Reading`]).
+//! [`Engine`] implements the protocol in terms of node names, messages, child processes and time.
+//! [`Fencer`] connects it to IPC, Corosync and the CIB. [`ReadConfigJob`] applies the scheduler's
+//! rules to determine which devices this node may use.
 //!
-//! `docs/spec/fencer.md` has the rules.
+//! `docs/spec/fencer.md` has the requirements.
 //!
 //! Sources: `daemons/fenced` and `lib/fencing` of Pacemaker 2.1.9 and 2.1.5, and Debian's
 //! fencer as observed.
@@ -28,10 +30,10 @@ mod timers;
 
 pub use config::Config;
 pub use daemon::Fencer;
-pub use engine::Engine;
-pub use read_config::{Configured, Reading};
+pub use engine::{Configured, Engine};
+pub use read_config::{ReadConfigError, Reading};
 
-/// The mutations of the specification.
+/// The mutants of the safety requirements in `docs/spec/fencer.md`, which the tests must detect.
 pub const MUTANTS: &[&str] = &[
     "FENCE-1/remove",
     "FENCE-1/weaken",

@@ -5,15 +5,15 @@
 
 use agents::fence::Definition;
 use ha_xml::{Document, NodeRef};
-use pcmk_types::FeatureSet;
+
 use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
 use pcmk_types::score::readable_score;
 use sansio::{Cancel, Job};
 use sched_model::digest::is_parameter_name;
-use sched_model::{Cluster, RscFlags, RscIdx, View};
+use sched_model::{Cluster, RscFlags, RscIdx, TooNew, View};
 use scheduler::Plan;
 
-use crate::engine::{Level, Nodes, WATCHDOG};
+use crate::engine::{Configured, Level, Nodes, WATCHDOG};
 
 /// The job that extracts one node's [`FencingConfig`] from a snapshot of the CIB.
 #[derive(Clone, Debug)]
@@ -41,25 +41,19 @@ impl PartialEq for Reading {
     }
 }
 
-/// The part of the CIB that the fencer of one node needs.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Configured=FencingConfig"]
-pub struct Configured {
-    /// The fence devices that this node may use.
-    pub devices: Vec<Definition>,
-    /// The levels of the fencing topology, including invalid ones.
-    pub levels: Vec<Level>,
-    /// `stonith-watchdog-timeout` in milliseconds, or 0 if watchdog fencing is disabled.
-    pub watchdog_ms: u64,
-    pub nodes: Nodes,
-    /// A log line for each device that this node must not use, with the reason.
-    pub ignored_devices: Vec<String>,
-    /// The feature set whose defaults apply to devices.
-    pub feature_set: FeatureSet,
+/// Why the fencer has no configuration from a CIB.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ReadConfigError {
+    #[error(transparent)]
+    TooNew(#[from] TooNew),
+    /// A failure that is known only as text: the driver could not complete the job, or the result
+    /// comes from a flight recording.
+    #[error("{message}")]
+    Reported { message: String },
 }
 
 impl Job for Reading {
-    type Outcome = Result<Configured, String>;
+    type Outcome = Result<Configured, ReadConfigError>;
 
     fn kind(&self) -> &'static str {
         "configuration"
@@ -68,8 +62,7 @@ impl Job for Reading {
     fn run(&self, _: &Cancel<'_>) -> Self::Outcome {
         let Self { now, utc_offset_s, patterns, .. } = *self;
         let view = View { now, utc_offset_s, patterns, without_status: true, ..View::default() };
-        let cluster =
-            Cluster::unpack_at(&self.cib_with_local_node(), view).map_err(|why| why.to_string())?;
+        let cluster = Cluster::unpack_at(&self.cib_with_local_node(), view)?;
         let mut cluster = Plan::by_location(cluster).into_cluster();
         let mut config = Configured {
             levels: levels(self.cib.root()),
@@ -132,7 +125,7 @@ impl Reading {
         let id = cluster[rsc].history_name.clone().unwrap_or_else(|| cluster[rsc].id.clone());
         match self.reason_to_ignore(cluster, rsc, config.watchdog_ms) {
             Some(why) => {
-                config.ignored_devices.push(format!("Ignoring fencing device {id} because {why}"))
+                config.ignored_devices.push(format!("Ignoring fencing device {id} because {why}"));
             }
             None => {
                 let node = cluster.node_named(&self.own);

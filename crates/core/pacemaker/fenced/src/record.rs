@@ -14,15 +14,15 @@ use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets, setup};
 
 use super::Fencer;
-use crate::engine::{Level, Nodes, Whom};
-use crate::read_config::{Configured, Reading};
+use crate::engine::{Configured, Level, Nodes, Whom};
+use crate::read_config::{ReadConfigError, Reading};
 
 /// The longest text in a recording. A longer one indicates a damaged file.
 const MAX_TEXT_BYTES: usize = 1 << 30;
 /// Re-encodes redacted frames without a size limit.
 const CODEC: Codec = Codec { buffer: u32::MAX as usize };
 
-type Outcome = Result<Configured, String>;
+type Outcome = Result<Configured, ReadConfigError>;
 
 impl Recorded for Fencer {
     fn redact(input: &<Self as Core>::Input, secrets: &mut Secrets) -> Record {
@@ -171,7 +171,7 @@ fn encode_outcome(outcome: &Outcome) -> Vec<u8> {
     match outcome {
         Ok(config) => write_config(w.u8(1), config),
         Err(why) => {
-            w.u8(0).text(why);
+            w.u8(0).text(&why.to_string());
         }
     }
     w.finish()
@@ -180,7 +180,9 @@ fn encode_outcome(outcome: &Outcome) -> Vec<u8> {
 fn decode_outcome(bytes: &[u8]) -> Result<Outcome, Malformed> {
     let mut r = Reader::new(bytes);
     match r.u8("a result flag")? {
-        0 => Ok(Err(r.text(MAX_TEXT_BYTES, "a reason")?.to_owned())),
+        0 => Ok(Err(ReadConfigError::Reported {
+            message: r.text(MAX_TEXT_BYTES, "a reason")?.to_owned(),
+        })),
         _ => read_config(&mut r).map(Ok),
     }
 }
@@ -189,14 +191,14 @@ fn write_count(w: &mut Writer, len: usize) {
     w.u32(u32::try_from(len).unwrap_or(u32::MAX));
 }
 
-fn texts<'a>(w: &mut Writer, texts: impl ExactSizeIterator<Item = &'a String>) {
+fn write_texts<'a>(w: &mut Writer, texts: impl ExactSizeIterator<Item = &'a String>) {
     write_count(w, texts.len());
     texts.for_each(|text| {
         w.text(text);
     });
 }
 
-fn pairs<'a>(w: &mut Writer, pairs: impl ExactSizeIterator<Item = (&'a String, &'a String)>) {
+fn write_pairs<'a>(w: &mut Writer, pairs: impl ExactSizeIterator<Item = (&'a String, &'a String)>) {
     write_count(w, pairs.len());
     pairs.for_each(|(name, value)| {
         w.text(name).text(value);
@@ -204,30 +206,30 @@ fn pairs<'a>(w: &mut Writer, pairs: impl ExactSizeIterator<Item = (&'a String, &
 }
 
 fn write_optional(w: &mut Writer, text: Option<&String>) {
-    texts(w, text.into_iter());
+    write_texts(w, text.into_iter());
 }
 
 fn write_config(w: &mut Writer, config: &Configured) {
-    let Configured { devices, levels, watchdog_ms, nodes, ignored_devices: refused, feature_set } =
-        config;
+    let Configured { devices, levels, watchdog_ms, nodes, ignored_devices, feature_set } = config;
     write_count(w, devices.len());
     for device in devices {
         w.text(&device.id).text(&device.agent).u8(device.unfences.into());
         write_optional(w, device.namespace.as_ref());
-        pairs(w, device.params.iter());
+        write_pairs(w, device.params.iter());
     }
     write_count(w, levels.len());
     for level in levels {
-        let whom: &[&String] = match &level.whom {
+        // The number of texts encodes the kind of target.
+        let target: &[&String] = match &level.whom {
             None => &[],
             Some(Whom::Name(name)) => &[name],
             Some(Whom::Attribute(name, value)) => &[name, value],
             Some(Whom::Pattern(pattern)) => &[pattern, pattern, pattern],
         };
-        texts(w, whom.iter().copied());
+        write_texts(w, target.iter().copied());
         w.i32(level.index);
         write_optional(w, level.id.as_ref());
-        texts(w, level.devices.iter());
+        write_texts(w, level.devices.iter());
     }
     w.u64(*watchdog_ms);
     write_count(w, nodes.names.len());
@@ -237,9 +239,9 @@ fn write_config(w: &mut Writer, config: &Configured) {
     write_count(w, nodes.attributes.len());
     for (name, attributes) in &nodes.attributes {
         w.text(name);
-        pairs(w, attributes.iter().map(|(name, value)| (name, value)));
+        write_pairs(w, attributes.iter().map(|(name, value)| (name, value)));
     }
-    texts(w, refused.iter());
+    write_texts(w, ignored_devices.iter());
     if *feature_set != FeatureSet::DEFAULT {
         w.text(&feature_set.to_string());
     }
@@ -273,25 +275,25 @@ fn read_config(r: &mut Reader<'_>) -> Result<Configured, Malformed> {
         Ok(Definition { id, agent, namespace, params, unfences })
     })?;
     let levels = read_list(r, |r| {
-        let whom = match &read_list::<_, Vec<String>>(r, text)?[..] {
+        let target = match &read_list::<_, Vec<String>>(r, text)?[..] {
             [name] => Some(Whom::Name(name.clone())),
             [name, value] => Some(Whom::Attribute(name.clone(), value.clone())),
             [pattern, ..] => Some(Whom::Pattern(pattern.clone())),
             [] => None,
         };
         let (index, id) = (r.i32("a level")?, read_optional(r)?);
-        Ok(Level { whom, index, id, devices: read_list(r, text)? })
+        Ok(Level { whom: target, index, id, devices: read_list(r, text)? })
     })?;
     let watchdog_ms = r.u64("a timeout")?;
     let names = read_list(r, |r| Ok((r.u32("a node")?, text(r)?)))?;
     let attributes = read_list(r, |r| Ok((text(r)?, read_list(r, read_pair)?)))?;
-    let refused = read_list(r, text)?;
+    let ignored_devices = read_list(r, text)?;
     // The default is not written, so that recordings of the first format read the same.
     let feature_set =
         if r.remaining() > 0 { FeatureSet::parse(&text(r)?) } else { FeatureSet::DEFAULT };
     r.end()?;
     let nodes = Nodes { names, attributes };
-    Ok(Configured { devices, levels, watchdog_ms, nodes, ignored_devices: refused, feature_set })
+    Ok(Configured { devices, levels, watchdog_ms, nodes, ignored_devices, feature_set })
 }
 
 #[cfg(test)]
@@ -313,7 +315,7 @@ mod tests {
     }
 
     fn recorded_text(text: &str) -> String {
-        // Long ones are compressed on their way.
+        // The filler makes the message long enough to be compressed.
         let text = text.replace("</a>", &format!("{}</a>", "<filler/>".repeat(20_000)));
         let frame =
             Codec::default().event(3, messaging::ipc::Flags::NONE, text.as_bytes()).expect("fits");
@@ -416,6 +418,7 @@ mod tests {
         };
         let done = |outcome| Input::JobDone { id: JobId(5), outcome };
         assert_eq!(round_trip(&done(Ok(config(SECRET)))), done(Ok(config("secret-1"))));
-        assert_eq!(round_trip(&done(Err(text("no")))), done(Err(text("no"))));
+        let error = || ReadConfigError::Reported { message: text("no") };
+        assert_eq!(round_trip(&done(Err(error()))), done(Err(error())));
     }
 }

@@ -23,6 +23,7 @@ impl<K: Ord + Clone> Timers<K> {
         self.disarm(&key);
         self.by_key.insert(key.clone(), at);
         self.by_time.insert((at, key));
+        debug_assert_eq!(self.by_time.len(), self.by_key.len());
     }
 
     /// Cancels a timer. Returns whether it was armed.

@@ -150,7 +150,7 @@ impl Event<'_> {
             Self::Attribute { name, .. } => match &selection.attributes {
                 AttributeFilter::None => false,
                 AttributeFilter::All => true,
-                AttributeFilter::Named(names) => names.iter().any(|selected| selected == name),
+                AttributeFilter::Named(names) => names.iter().any(|listed| listed == name),
             },
         }
     }

@@ -8,7 +8,7 @@
 //! The caller supplies the time of the event.
 //!
 //! ```
-//! use agents::alerts::{Event, Moment, orders, unpack};
+//! use agents::alerts::{Event, Timestamp, alert_invocations, unpack};
 //! use pcmk_types::time::Time;
 //! use ha_xml::Document;
 //! use rules::{Findings, RuleInput};
@@ -18,9 +18,10 @@
 //! let now = Time::from_epoch(1_700_000_000);
 //! let list = unpack(alerts.root(), &RuleInput::at(now), &mut Findings::default());
 //! let event = Event::Node { node: "n1", id: 1, state: "lost" };
-//! let told = orders(&list, &event, &Moment { time: now, microseconds: 5, zone: "UTC" });
-//! assert_eq!(told[0].path, "/etc/log.sh");
-//! let value = |name: &str| told[0].variables.iter().find(|(n, _)| n == name).map(|(_, v)| &**v);
+//! let timestamp = Timestamp { time: now, microseconds: 5, zone: "UTC" };
+//! let runs = alert_invocations(&list, &event, &timestamp);
+//! assert_eq!(runs[0].path, "/etc/log.sh");
+//! let value = |name: &str| runs[0].variables.iter().find(|(n, _)| n == name).map(|(_, v)| &**v);
 //! assert_eq!(value("CRM_alert_desc"), Some("lost"));
 //! assert_eq!(value("CRM_alert_recipient"), Some("/var/log/alerts"));
 //! assert_eq!(value("CRM_alert_timestamp"), Some("22:13:20.000005"));

@@ -41,11 +41,12 @@ const MAX_BYTES: usize = 127;
 /// Returns `None` if the result would be empty or longer than 127 bytes.
 ///
 /// ```
-/// use agents::alerts::{Moment, format};
+/// use agents::alerts::{Timestamp, format_timestamp};
 /// use pcmk_types::time::Time;
 ///
-/// let moment = Moment { time: Time::from_epoch(0), microseconds: 123_456, zone: "UTC" };
-/// assert_eq!(format("%Y-%m-%d,%H:%M:%S.%02N", &moment).unwrap(), "1970-01-01,00:00:00.12");
+/// let moment = Timestamp { time: Time::from_epoch(0), microseconds: 123_456, zone: "UTC" };
+/// let text = format_timestamp("%Y-%m-%d,%H:%M:%S.%02N", &moment);
+/// assert_eq!(text.unwrap(), "1970-01-01,00:00:00.12");
 /// ```
 pub fn format_timestamp(format: &str, moment: &Moment<'_>) -> Option<String> {
     let mut text = String::new();

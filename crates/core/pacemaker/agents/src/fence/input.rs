@@ -2,7 +2,7 @@
 
 use sansio::edge::Secret;
 
-use super::{AgentCapabilities, Definition, can, effective_action, parse_host_map};
+use super::{AgentCapabilities, Definition, DeviceSupport, effective_action, parse_host_map};
 use crate::linux_ha;
 use crate::standard::SECRET;
 
@@ -103,17 +103,15 @@ pub fn agent_input(
 
 /// The parameter that passes the target to the agent, followed by its other name if it has one.
 fn host_arguments<'a>(device: &'a Definition, capabilities: &AgentCapabilities) -> Vec<&'a str> {
-    let usual = if capabilities.supports(can::PLUG) && !capabilities.supports(can::PORT) {
-        "plug"
-    } else {
-        "port"
-    };
+    let has_only_plug =
+        capabilities.supports(DeviceSupport::PLUG) && !capabilities.supports(DeviceSupport::PORT);
+    let usual = if has_only_plug { "plug" } else { "port" };
     let chosen = device.param("pcmk_host_argument");
     let argument = chosen.unwrap_or(if capabilities.omits_host_argument { "none" } else { usual });
     if device.agent == linux_ha::WRAPPER || argument.eq_ignore_ascii_case("none") {
         return Vec::new();
     }
-    let has_both = capabilities.supports(can::PLUG | can::PORT)
+    let has_both = capabilities.supports(DeviceSupport::PLUG | DeviceSupport::PORT)
         || (!capabilities.has_metadata && chosen.is_none());
     let mut names = vec![argument];
     if has_both && OUTLET_PARAMS.contains(&argument) {
@@ -149,12 +147,12 @@ pub fn validation(
 mod tests {
     use super::*;
 
-    fn input(params: &[(&str, &str)], can: u32, action: &str) -> String {
+    fn input(params: &[(&str, &str)], support: DeviceSupport, action: &str) -> String {
         let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         let def =
             Definition { id: "f".into(), agent: "fence_x".into(), params, ..Definition::default() };
         let capabilities =
-            AgentCapabilities { support: can, has_metadata: true, ..AgentCapabilities::default() };
+            AgentCapabilities { support, has_metadata: true, ..AgentCapabilities::default() };
         let built = agent_input(&def, &capabilities, action, Some("n1"), None);
         assert!(built.secrets.iter().all(|secret| secret.file.ends_with("/secrets/f/passwd")));
         String::from_utf8(built.lines).expect("text").trim_end().replace('\n', " ")
@@ -162,9 +160,9 @@ mod tests {
 
     #[test]
     fn agents_are_told_what_is_theirs() {
-        let all = can::REBOOT | can::PLUG | can::PORT;
+        let all = DeviceSupport::REBOOT | DeviceSupport::PLUG | DeviceSupport::PORT;
         assert_eq!(input(&[("ip", "x")], all, "reboot"), "action=reboot nodename=n1 port=n1 ip=x");
-        assert_eq!(input(&[], can::PLUG, "reboot"), "action=off nodename=n1 plug=n1");
+        assert_eq!(input(&[], DeviceSupport::PLUG, "reboot"), "action=off nodename=n1 plug=n1");
         let own = [
             ("pcmk_host_map", "n1:7"),
             ("pcmk_off_action", "cut"),
@@ -178,11 +176,20 @@ mod tests {
 
     #[test]
     fn how_the_target_is_named() {
-        assert_eq!(input(&[("port", "3")], 0, "off"), "action=off nodename=n1 port=3");
-        assert_eq!(input(&[("port", "dynamic")], 0, "off"), "action=off nodename=n1 port=n1");
-        assert_eq!(input(&[("pcmk_host_argument", "none")], 0, "off"), "action=off nodename=n1");
         assert_eq!(
-            input(&[("pcmk_host_argument", "vm")], 0, "off"),
+            input(&[("port", "3")], DeviceSupport::empty(), "off"),
+            "action=off nodename=n1 port=3"
+        );
+        assert_eq!(
+            input(&[("port", "dynamic")], DeviceSupport::empty(), "off"),
+            "action=off nodename=n1 port=n1"
+        );
+        assert_eq!(
+            input(&[("pcmk_host_argument", "none")], DeviceSupport::empty(), "off"),
+            "action=off nodename=n1"
+        );
+        assert_eq!(
+            input(&[("pcmk_host_argument", "vm")], DeviceSupport::empty(), "off"),
             "action=off nodename=n1 vm=n1"
         );
     }
@@ -190,7 +197,8 @@ mod tests {
     #[test]
     fn plug_and_port_are_one_option() {
         let both = |params: &[(&str, &str)]| {
-            input(params, can::PLUG | can::PORT, "off").replace("action=off nodename=n1 ", "")
+            input(params, DeviceSupport::PLUG | DeviceSupport::PORT, "off")
+                .replace("action=off nodename=n1 ", "")
         };
         assert_eq!(both(&[("plug", "7")]), "plug=7");
         assert_eq!(both(&[("port", "7")]), "port=7");
@@ -200,7 +208,7 @@ mod tests {
         assert_eq!(both(&[("port", "7"), ("pcmk_host_argument", "plug")]), "port=7");
         assert_eq!(both(&[("plug", "7"), ("pcmk_host_argument", "vm")]), "vm=n1 plug=7");
         // For an agent that declares only one of them, the other is an unrelated parameter.
-        let plug_only = input(&[("port", "623")], can::PLUG, "off");
+        let plug_only = input(&[("port", "623")], DeviceSupport::PLUG, "off");
         assert_eq!(plug_only, "action=off nodename=n1 plug=n1 port=623");
     }
 

@@ -12,7 +12,7 @@ use pcmk_types::FeatureSet;
 
 pub use self::input::{AgentInput, agent_input, program, validation};
 pub use self::lists::{parse_host_list, parse_host_map, split_entries, targets};
-use crate::{Broken, Recovered, linux_ha, recover};
+use crate::{MetadataError, Recovered, linux_ha, recover};
 
 /// Parameters by name.
 pub type Parameters = BTreeMap<String, String>;
@@ -51,26 +51,30 @@ impl Definition {
     }
 }
 
-/// Bits by which peers say what a device can.
-pub mod can {
-    /// The agent has the `list` action.
-    pub const LIST: u32 = 1;
-    /// The agent has the `status` action.
-    pub const STATUS: u32 = 2;
-    /// The agent has the `reboot` action.
-    pub const REBOOT: u32 = 4;
-    /// The agent has the `plug` parameter.
-    pub const PLUG: u32 = 8;
-    /// The agent has the `port` parameter.
-    pub const PORT: u32 = 16;
-    /// The agent has the `on` action.
-    pub const ON: u32 = 32;
+bitflags::bitflags! {
+    /// The actions and parameters that a fence agent declares. Peers exchange these bits as
+    /// `st_device_support_flags`.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    pub struct DeviceSupport: u32 {
+        /// The `list` action.
+        const LIST = 1;
+        /// The `status` action.
+        const STATUS = 2;
+        /// The `reboot` action.
+        const REBOOT = 4;
+        /// The `plug` parameter.
+        const PLUG = 8;
+        /// The `port` parameter.
+        const PORT = 16;
+        /// The `on` action.
+        const ON = 32;
+    }
 }
 
 /// The properties in a fence agent's metadata that affect how the fencer uses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AgentCapabilities {
-    pub support: u32,
+    pub support: DeviceSupport,
     /// The `on` action is marked `automatic`, so nodes must be unfenced with this agent when they
     /// join.
     pub automatic_unfencing: bool,
@@ -88,8 +92,9 @@ impl AgentCapabilities {
     /// Applies the defaults of a cluster with this feature set.
     #[must_use]
     pub fn for_feature_set(&self, feature_set: FeatureSet) -> Self {
-        let lacks_outlet =
-            self.has_metadata && !self.supports(can::PLUG) && !self.supports(can::PORT);
+        let lacks_outlet = self.has_metadata
+            && !self.supports(DeviceSupport::PLUG)
+            && !self.supports(DeviceSupport::PORT);
         Self {
             takes_node_id: self.takes_node_id && !feature_set.omits_fence_nodeid(),
             omits_host_argument: lacks_outlet && feature_set.has_pacemaker_3_defaults(),
@@ -98,14 +103,14 @@ impl AgentCapabilities {
     }
 
     /// Parses an agent's metadata. Also returns what had to be repaired in it.
-    pub fn parse(output: &[u8]) -> Result<(Self, Option<&'static str>), Broken> {
+    pub fn parse(output: &[u8]) -> Result<(Self, Option<&'static str>), MetadataError> {
         let Recovered { document, repair } = recover(output)?;
         let root = document.root();
         // A usage message with a `<placeholder>` in it is not metadata.
         if root.is("resource-agent") || root.child("actions").is_some() {
             return Ok((Self::from_metadata(root), repair));
         }
-        Err(Broken::wrong_root(root.name()))
+        Err(MetadataError::WrongRoot { name: root.name().to_owned() })
     }
 
     fn from_metadata(metadata: NodeRef<'_>) -> Self {
@@ -114,17 +119,17 @@ impl AgentCapabilities {
             let name = node.attr("name").unwrap_or_default();
             if node.is("parameter") {
                 match name.to_ascii_lowercase().as_str() {
-                    "plug" => capabilities.support |= can::PLUG,
-                    "port" => capabilities.support |= can::PORT,
+                    "plug" => capabilities.support |= DeviceSupport::PLUG,
+                    "port" => capabilities.support |= DeviceSupport::PORT,
                     _ => capabilities.takes_node_id |= name == "nodeid",
                 }
             } else if node.is("action") {
                 capabilities.support |= match name {
-                    "list" => can::LIST,
-                    "status" => can::STATUS,
-                    "reboot" => can::REBOOT,
-                    "on" => can::ON,
-                    _ => 0,
+                    "list" => DeviceSupport::LIST,
+                    "status" => DeviceSupport::STATUS,
+                    "reboot" => DeviceSupport::REBOOT,
+                    "on" => DeviceSupport::ON,
+                    _ => DeviceSupport::empty(),
                 };
                 // `required` is the deprecated name of `automatic`.
                 capabilities.automatic_unfencing |= name == "on"
@@ -139,18 +144,22 @@ impl AgentCapabilities {
 
     /// The capabilities of the watchdog agent, which the fencer implements itself.
     pub fn watchdog() -> Self {
-        Self { support: can::REBOOT | can::LIST, has_metadata: true, ..Self::default() }
+        Self {
+            support: DeviceSupport::REBOOT | DeviceSupport::LIST,
+            has_metadata: true,
+            ..Self::default()
+        }
     }
 
     /// Whether the agent has all of these flags.
-    pub fn supports(&self, flags: u32) -> bool {
-        self.support & flags == flags
+    pub fn supports(&self, flags: DeviceSupport) -> bool {
+        self.support.contains(flags)
     }
 }
 
 /// The action that the agent executes: a reboot becomes `off` if the agent does not support it.
 pub fn effective_action<'a>(capabilities: &AgentCapabilities, action: &'a str) -> &'a str {
-    if action == "reboot" && !capabilities.supports(can::REBOOT) { "off" } else { action }
+    if action == "reboot" && !capabilities.supports(DeviceSupport::REBOOT) { "off" } else { action }
 }
 
 #[cfg(test)]
@@ -167,7 +176,14 @@ mod tests {
             </parameters><actions><action name='on' automatic='1' on_target='1'/><action name='off'/>\
             <action name='reboot'/><action name='list'/><action name='status'/></actions></resource-agent>";
         let read = capabilities(text);
-        assert_eq!(read.support, can::LIST | can::STATUS | can::REBOOT | can::PLUG | can::ON);
+        assert_eq!(
+            read.support,
+            DeviceSupport::LIST
+                | DeviceSupport::STATUS
+                | DeviceSupport::REBOOT
+                | DeviceSupport::PLUG
+                | DeviceSupport::ON
+        );
         assert!(read.automatic_unfencing && read.takes_node_id);
         assert_eq!(read.on_target_actions, ["on"]);
         assert!(

@@ -14,7 +14,6 @@ mod tests;
 
 use ha_xml::{Document, Kind, NodeId};
 
-use crate::metadata::Broken;
 use scan::{Scanner, Tag, Token};
 
 /// The largest metadata that is read, in bytes.
@@ -30,6 +29,17 @@ const LEAVES: [&str; 3] = ["version", "vendor-url", "getopt"];
 /// Elements that a misspelled end tag does not close.
 const CONTAINERS: [&str; 4] = [ROOT, "parameters", "parameter", "actions"];
 
+/// Why an agent's output cannot be used as metadata at all.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum MetadataError {
+    #[error("Metadata is larger than the limit of {MAX_BYTES} bytes")]
+    TooLarge,
+    #[error("Metadata is not valid XML: it contains no element")]
+    NoElement,
+    #[error("Metadata begins with <{name}>, not <resource-agent>")]
+    WrongRoot { name: String },
+}
+
 /// Agent metadata as a well-formed document.
 #[derive(Clone, Debug)]
 pub struct Recovered {
@@ -43,15 +53,14 @@ pub struct Recovered {
 ///
 /// # Errors
 /// The output contains no element or is larger than 4 MiB.
-pub fn recover(output: &[u8]) -> Result<Recovered, Broken> {
+pub fn recover(output: &[u8]) -> Result<Recovered, MetadataError> {
     if output.len() > MAX_BYTES {
-        return Err(Broken(format!("Metadata is larger than the limit of {MAX_BYTES} bytes")));
+        return Err(MetadataError::TooLarge);
     }
-    let no_element = || Broken("Metadata is not valid XML: it contains no element".into());
     let text = scan::decode(output);
     let mut scanner = Scanner::new(&text);
-    let root = scanner.root().ok_or_else(no_element)?;
-    let mut tree = Tree::new(&root).ok_or_else(no_element)?;
+    let root = scanner.root().ok_or(MetadataError::NoElement)?;
+    let mut tree = Tree::new(&root).ok_or(MetadataError::NoElement)?;
     while let Some(&(_, current)) = tree.open.last() {
         match scanner.next(DESCRIPTIONS.contains(&current)) {
             Some(Token::Start(tag)) => tree.start(&tag),

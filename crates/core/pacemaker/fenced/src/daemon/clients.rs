@@ -1,173 +1,207 @@
-//! Clients: their requests, and how answers and notifications get to them.
+//! The fencer's IPC clients: their connections, subscriptions and pending synchronous requests.
 
-use messaging::ipc::{Flags, Text, acknowledgement};
-use pcmk_proto::fencer::{Message, SERVICE, options};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use messaging::ipc::{Clients, Flags, Text, Users, acknowledgement};
+use pcmk_proto::fencer::{Message, options};
 use pcmk_types::codes::ExitCode;
-use sansio::Now;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 
-use super::Fencer;
+use super::{Outputs, log};
 use crate::engine::{Client, Notice};
 
-/// A client's session.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Session {
-    /// Its name and process id, once it has said anything.
-    name: Option<String>,
-    /// The request that waits for its response.
-    waiting: Option<i32>,
-    /// What it wants to be told of.
-    notices: Vec<Notice>,
+/// A client's request that [`Sessions`] cannot handle itself.
+pub(super) enum ClientRequest {
+    /// Remove a node from the peer caches of all fencers (`crm_node --remove`).
+    PurgeNode(Client, Message),
+    Engine(Client, Message),
 }
 
-impl Fencer {
-    pub(super) fn accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
-        if self.leaving {
-            let why = "the fencer is shutting down".to_owned();
-            return self.out.push(Output::Close { conn, why });
-        }
+#[derive(Clone, Debug, Default)]
+struct Session {
+    /// `NAME.PID`, from the client's first request.
+    name: Option<String>,
+    /// The IPC ID of the synchronous request that is waiting for its response.
+    pending_request: Option<i32>,
+    subscriptions: Vec<Notice>,
+}
+
+pub(super) struct Sessions {
+    clients: Clients,
+    users: Arc<dyn Users>,
+    by_conn: BTreeMap<Conn, Session>,
+}
+
+impl Sessions {
+    pub(super) fn new(clients: Clients, users: Arc<dyn Users>) -> Self {
+        Self { clients, users, by_conn: BTreeMap::new() }
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.by_conn.len()
+    }
+
+    pub(super) fn on_accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
         self.clients.accepted(conn, service, peer, &*self.users);
-        self.sessions.insert(conn, Session::default());
+        self.by_conn.insert(conn, Session::default());
     }
 
-    pub(super) fn closed(&mut self, conn: Conn) {
+    pub(super) fn on_closed(&mut self, conn: Conn) {
         self.clients.closed(conn);
-        self.sessions.remove(&conn);
+        self.by_conn.remove(&conn);
     }
 
-    /// Who does not read what is sent would cost memory without end.
-    pub(super) fn blocked(&mut self, conn: Conn) {
-        if self.sessions.contains_key(&conn) {
+    /// Evicts a client that does not read its messages, because its queue would grow without limit.
+    pub(super) fn on_blocked(&self, conn: Conn, out: &mut Outputs) {
+        if self.by_conn.contains_key(&conn) {
             let label = self.label(conn);
             let why = "it is not reading its messages".to_owned();
-            self.log(Level::Warning, format!("Evicting client {label}: {why}"));
-            self.out.push(Output::Close { conn, why });
+            log(out, Level::Warning, format!("Evicting client {label}: {why}"));
+            out.push(Output::Close { conn, why });
         }
     }
 
-    fn label(&self, conn: Conn) -> String {
-        let name = self.sessions.get(&conn).and_then(|session| session.name.clone());
-        name.unwrap_or_else(|| "(unknown)".into())
-    }
-
-    pub(super) fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
+    /// Decodes a request. Registrations and subscriptions are handled here, and any other valid
+    /// request is returned.
+    pub(super) fn on_frame(
+        &mut self,
+        conn: Conn,
+        frame: &Frame,
+        out: &mut Outputs,
+    ) -> Option<ClientRequest> {
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
             Err(why) => {
                 let text =
                     format!("Could not read message from client {}: {why}", self.label(conn));
-                return self.log(Level::Warning, text);
+                log(out, Level::Warning, text);
+                return None;
             }
         };
         match Message::parse(&text.text) {
-            Ok(message) => self.request(now, conn, &text, &message),
+            Ok(message) => self.on_request(conn, &text, message, out),
             Err(why) => {
                 let label = self.label(conn);
-                self.log(Level::Warning, format!("Invalid XML from client {label}: {why}"));
-                self.acknowledge(conn, &text, "nack", ExitCode::PROTOCOL);
+                log(out, Level::Warning, format!("Invalid XML from client {label}: {why}"));
+                self.acknowledge(conn, &text, "nack", ExitCode::PROTOCOL, out);
+                None
             }
         }
     }
 
-    fn request(&mut self, now: Now, conn: Conn, text: &Text, message: &Message) {
-        let Some(client) = self.clients.get(conn) else { return };
-        let (id, privileged, pid) = (client.id.clone(), client.privileged, client.peer.pid);
-        let Some(session) = self.sessions.get_mut(&conn) else { return };
-        let said = message.attr("st_clientname").unwrap_or("unknown");
-        let name = session.name.get_or_insert_with(|| format!("{said}.{pid}")).clone();
-        let asks = message.number("st_callopt");
+    /// Sends a reply to the client with this ID, if it is connected to this node. A synchronous
+    /// reply is dropped if the client has no request pending.
+    pub(super) fn reply(&mut self, client: &str, sync: bool, text: &str, out: &mut Outputs) {
+        let Some(conn) = self.clients.by_id(client).map(|client| client.conn) else { return };
+        if !sync {
+            return self.send_event(&[conn], text, out);
+        }
+        let session = self.by_conn.get_mut(&conn);
+        if let Some(id) = session.and_then(|session| session.pending_request.take()) {
+            self.respond(conn, id, text, out);
+        }
+    }
+
+    /// Sends a notification to the clients that have subscribed to its kind.
+    pub(super) fn notify(&mut self, kind: Notice, text: &str, out: &mut Outputs) {
+        let subscribers =
+            self.by_conn.iter().filter(|(_, session)| session.subscriptions.contains(&kind));
+        let conns: Vec<Conn> = subscribers.map(|(conn, _)| *conn).collect();
+        if !conns.is_empty() {
+            self.send_event(&conns, text, out);
+        }
+    }
+
+    fn on_request(
+        &mut self,
+        conn: Conn,
+        text: &Text,
+        message: Message,
+        out: &mut Outputs,
+    ) -> Option<ClientRequest> {
+        let connected = self.clients.get(conn)?;
+        let (id, privileged, pid) =
+            (connected.id.clone(), connected.privileged, connected.peer.pid);
+        let session = self.by_conn.get_mut(&conn)?;
+        let stated_name = message.attr("st_clientname").unwrap_or("unknown");
+        let name = session.name.get_or_insert_with(|| format!("{stated_name}.{pid}")).clone();
+        let client = Client { id, name, privileged };
         if message.attr("crm_task") == Some("rm_node_cache") {
-            let own =
-                self.engine.as_ref().map(|engine| engine.own().to_owned()).unwrap_or_default();
-            let mut order = message.clone();
-            order.set("t", SERVICE).set("st_op", "rm_node_cache").set("st_clientid", &id);
-            order.set("st_clientname", &name).set("st_clientnode", &own);
-            if privileged {
-                self.send(now, None, &order.text());
-            }
-            return;
+            return Some(ClientRequest::PurgeNode(client, message));
         }
         match message.attr("st_op") {
             Some("register") => {
                 let mut reply = Message::new("reply");
-                reply.set("st_op", "register").set("st_clientid", &id);
-                self.respond(conn, text.id, &reply.text());
+                reply.set("st_op", "register").set("st_clientid", &client.id);
+                self.respond(conn, text.id, &reply.text(), out);
+                None
             }
             Some("st_notify") => {
-                self.subscribe(conn, message);
-                self.acknowledge(conn, text, "ack", ExitCode::OK);
+                session.update_subscriptions(&message);
+                self.acknowledge(conn, text, "ack", ExitCode::OK, out);
+                None
             }
             _ => {
-                if asks & options::SYNC != 0 {
-                    session.waiting = Some(text.id);
+                if message.number("st_callopt") & options::SYNC != 0 {
+                    session.pending_request = Some(text.id);
                 }
-                if let Some(engine) = &mut self.engine {
-                    engine.client(now, &Client { id, name, privileged }, message);
-                }
+                Some(ClientRequest::Engine(client, message))
             }
         }
     }
 
-    fn subscribe(&mut self, conn: Conn, message: &Message) {
-        let Some(session) = self.sessions.get_mut(&conn) else { return };
-        if let Some(notice) = message.attr("st_notify_activate").and_then(Notice::from_name)
-            && !session.notices.contains(&notice)
-        {
-            session.notices.push(notice);
-        }
-        if let Some(notice) = message.attr("st_notify_deactivate").and_then(Notice::from_name) {
-            session.notices.retain(|known| *known != notice);
-        }
-    }
-
-    fn acknowledge(&mut self, conn: Conn, text: &Text, tag: &str, status: ExitCode) {
+    /// Sends an `ack` or `nack`, if the request's flags ask for a response.
+    fn acknowledge(
+        &mut self,
+        conn: Conn,
+        text: &Text,
+        tag: &str,
+        status: ExitCode,
+        out: &mut Outputs,
+    ) {
         if let Some(ack) = acknowledgement(text.flags, tag, "fencer", None, status) {
-            self.respond(conn, text.id, &ack);
+            self.respond(conn, text.id, &ack, out);
         }
     }
 
-    fn respond(&mut self, conn: Conn, id: i32, text: &str) {
+    fn respond(&mut self, conn: Conn, id: i32, text: &str, out: &mut Outputs) {
         match self.clients.response(conn, id, Flags::NONE, text.as_bytes()) {
-            Ok(frame) => self.out.push(Output::Frame { conn, frame }),
+            Ok(frame) => out.push(Output::Frame { conn, frame }),
             Err(why) => {
                 let text = format!("Could not send reply to client {}: {why}", self.label(conn));
-                self.log(Level::Error, text);
+                log(out, Level::Error, text);
             }
         }
     }
 
-    /// Answers a client, if it is one of this node and still there.
-    pub(super) fn answer(&mut self, client: &str, sync: bool, text: &str) {
-        let Some(conn) = self.clients.by_id(client).map(|client| client.conn) else { return };
-        let waiting = self
-            .sessions
-            .get_mut(&conn)
-            .and_then(|session| if sync { session.waiting.take() } else { None });
-        match waiting {
-            Some(id) => self.respond(conn, id, text),
-            None if sync => {}
-            None => self.tell(&[conn], text),
-        }
-    }
-
-    /// Tells those that want to know.
-    pub(super) fn notify(&mut self, notice: Notice, text: &str) {
-        let wants = |session: &Session| session.notices.contains(&notice);
-        let all = self.sessions.iter().filter(|(_, session)| wants(session));
-        let conns: Vec<Conn> = all.map(|(conn, _)| *conn).collect();
-        if !conns.is_empty() {
-            self.tell(&conns, text);
-        }
-    }
-
-    fn tell(&mut self, conns: &[Conn], text: &str) {
+    fn send_event(&mut self, conns: &[Conn], text: &str, out: &mut Outputs) {
         match self.clients.event(Flags::NONE, text.as_bytes()) {
             Ok(frame) => {
                 for conn in conns {
-                    self.out.push(Output::Frame { conn: *conn, frame: frame.clone() });
+                    out.push(Output::Frame { conn: *conn, frame: frame.clone() });
                 }
             }
-            Err(why) => self.log(Level::Error, format!("Could not notify clients: {why}")),
+            Err(why) => log(out, Level::Error, format!("Could not notify clients: {why}")),
+        }
+    }
+
+    /// The client's name for log messages.
+    fn label(&self, conn: Conn) -> String {
+        let name = self.by_conn.get(&conn).and_then(|session| session.name.clone());
+        name.unwrap_or_else(|| "(unknown)".into())
+    }
+}
+
+impl Session {
+    fn update_subscriptions(&mut self, message: &Message) {
+        if let Some(kind) = message.attr("st_notify_activate").and_then(Notice::from_name)
+            && !self.subscriptions.contains(&kind)
+        {
+            self.subscriptions.push(kind);
+        }
+        if let Some(kind) = message.attr("st_notify_deactivate").and_then(Notice::from_name) {
+            self.subscriptions.retain(|subscribed| *subscribed != kind);
         }
     }
 }

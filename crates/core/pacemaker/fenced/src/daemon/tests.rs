@@ -1,4 +1,4 @@
-//! The daemon, asked and answered without a machine.
+//! Tests of the daemon's IPC handling, in stand-alone mode.
 
 use pcmk_proto::fencer::SERVICE;
 
@@ -6,28 +6,28 @@ use super::*;
 use messaging::ipc::{Codec, Flags, Text};
 use pcmk_types::codes::ExitCode;
 use sansio::Wall;
-use sansio::edge::{Channel, Credentials, Frame, Reset};
+use sansio::edge::{Channel, Credentials, Reset};
 
 const NOW: Now = Now { mono: Mono(0), wall: Wall(0), utc_offset_s: 0 };
 const ROOT: Conn = Conn(1);
 const MEMBER: Conn = Conn(2);
 
-struct Nobody;
+struct NoUsers;
 
-impl Users for Nobody {
+impl Users for NoUsers {
     fn name(&self, _: u32) -> Option<String> {
         None
     }
 }
 
-struct Talk {
+struct Harness {
     fencer: Fencer,
     codec: Codec,
     sent: i32,
 }
 
-impl Talk {
-    /// A fencer that stands alone, with a client of root's and one of a member of haclient.
+impl Harness {
+    /// A stand-alone fencer with two clients: root, and a member of `haclient`.
     fn new() -> Self {
         let codec = Codec::default();
         let config = Config {
@@ -47,52 +47,54 @@ impl Talk {
             reset: Reset::Reboot,
             flush: false,
         };
-        let mut talk = Self { fencer: Fencer::new(NOW, config, Arc::new(Nobody)), codec, sent: 0 };
+        let mut harness =
+            Self { fencer: Fencer::new(NOW, config, Arc::new(NoUsers)), codec, sent: 0 };
         for (conn, uid) in [(ROOT, 0), (MEMBER, 1000)] {
             let peer = Credentials { pid: 7, uid, gid: 189 };
             let service = SERVICE.into();
-            talk.fencer.handle(NOW, Input::Accepted { conn, service, peer });
+            harness.fencer.handle(NOW, Input::Accepted { conn, service, peer });
         }
-        talk.heard(ROOT);
-        talk
+        harness.received(ROOT);
+        harness
     }
 
-    /// Sends a request; what this client hears upon it, by channel.
-    fn ask(&mut self, conn: Conn, text: &str) -> Vec<(Channel, Text)> {
+    /// Sends a request, and returns the messages that this client receives, with their channels.
+    fn send(&mut self, conn: Conn, text: &str) -> Vec<(Channel, Text)> {
         self.sent += 1;
         let frame = self.codec.request(self.sent, Flags::CLIENT_RESPONSE, text.as_bytes());
-        self.give(conn, frame.expect("short"))
+        self.send_frame(conn, frame.expect("short"))
     }
 
-    fn give(&mut self, conn: Conn, frame: Frame) -> Vec<(Channel, Text)> {
+    fn send_frame(&mut self, conn: Conn, frame: Frame) -> Vec<(Channel, Text)> {
         self.fencer.handle(NOW, Input::Frame { conn, frame });
-        self.heard(conn)
+        self.received(conn)
     }
 
-    fn heard(&mut self, whose: Conn) -> Vec<(Channel, Text)> {
-        let mut heard = Vec::new();
+    fn received(&mut self, client: Conn) -> Vec<(Channel, Text)> {
+        let mut received = Vec::new();
         while let Some(output) = self.fencer.poll_output() {
             if let Output::Frame { conn, frame } = output
-                && conn == whose
+                && conn == client
             {
-                let text = self.codec.read(&frame).expect("ours");
-                heard.push((frame.channel, text));
+                let text = self.codec.read(&frame).expect("a valid frame");
+                received.push((frame.channel, text));
             }
         }
-        heard
+        received
     }
 
-    /// The status of a synchronous request, which must have its own number.
+    /// Sends a synchronous request, checks that the response has its ID, and returns the exit
+    /// status.
     fn status(&mut self, conn: Conn, op: &str, data: &str) -> i32 {
         let text = format!(
             "<stonith_command t='stonith-ng' st_op='{op}' st_callid='1' st_callopt='4096' \
              st_clientname='test'><st_calldata>{data}</st_calldata></stonith_command>"
         );
-        let heard = self.ask(conn, &text);
-        let answers = heard.iter().filter(|(channel, _)| *channel == Channel::Response);
-        let [(_, answer)] = answers.collect::<Vec<_>>()[..] else { panic!("{heard:?}") };
-        assert_eq!(answer.id, self.sent);
-        Message::parse(&answer.text).expect("XML").number("rc-code")
+        let received = self.send(conn, &text);
+        let responses = received.iter().filter(|(channel, _)| *channel == Channel::Response);
+        let [(_, response)] = responses.collect::<Vec<_>>()[..] else { panic!("{received:?}") };
+        assert_eq!(response.id, self.sent);
+        Message::parse(&response.text).expect("XML").number("rc-code")
     }
 }
 
@@ -100,56 +102,56 @@ const DEVICE: &str = "<st_device_id id='d' agent='fence_x'><attributes/></st_dev
 
 #[test]
 fn a_client_is_given_its_id() {
-    let mut talk = Talk::new();
-    let heard = talk.ask(ROOT, "<stonith_command t='stonith-ng' st_op='register'/>");
-    let [(Channel::Response, answer)] = &heard[..] else { panic!("{heard:?}") };
-    let answer = Message::parse(&answer.text).expect("XML");
-    assert!(answer.attr("st_clientid").is_some_and(|id| !id.is_empty()), "{}", answer.text());
+    let mut harness = Harness::new();
+    let received = harness.send(ROOT, "<stonith_command t='stonith-ng' st_op='register'/>");
+    let [(Channel::Response, response)] = &received[..] else { panic!("{received:?}") };
+    let response = Message::parse(&response.text).expect("XML");
+    assert!(response.attr("st_clientid").is_some_and(|id| !id.is_empty()), "{}", response.text());
 }
 
 #[test]
 fn members_of_the_group_change_no_devices() {
-    let mut talk = Talk::new();
-    let refused = talk.status(MEMBER, "st_device_register", DEVICE);
+    let mut harness = Harness::new();
+    let refused = harness.status(MEMBER, "st_device_register", DEVICE);
     assert_eq!(refused, ExitCode::INSUFFICIENT_PRIV.0);
-    assert_eq!(talk.status(ROOT, "st_device_register", DEVICE), 0);
+    assert_eq!(harness.status(ROOT, "st_device_register", DEVICE), 0);
 }
 
 #[test]
 fn who_wants_to_know_is_told() {
-    let mut talk = Talk::new();
-    let wish = "<stonith_command t='stonith-ng' st_op='st_notify' \
+    let mut harness = Harness::new();
+    let subscription = "<stonith_command t='stonith-ng' st_op='st_notify' \
                 st_notify_activate='st_device_register'/>";
-    talk.ask(MEMBER, wish);
+    harness.send(MEMBER, subscription);
     let text = format!(
         "<stonith_command t='stonith-ng' st_op='st_device_register'>{DEVICE}</stonith_command>"
     );
-    let frame = talk.codec.request(10, Flags::NONE, text.as_bytes()).expect("short");
-    talk.fencer.handle(NOW, Input::Frame { conn: ROOT, frame });
-    let heard = talk.heard(MEMBER);
-    let [(Channel::Event, notice)] = &heard[..] else { panic!("{heard:?}") };
+    let frame = harness.codec.request(10, Flags::NONE, text.as_bytes()).expect("short");
+    harness.fencer.handle(NOW, Input::Frame { conn: ROOT, frame });
+    let received = harness.received(MEMBER);
+    let [(Channel::Event, notice)] = &received[..] else { panic!("{received:?}") };
     let notice = Message::parse(&notice.text).expect("XML");
     assert_eq!(notice.attr("subt"), Some("st_device_register"));
 }
 
 #[test]
 fn what_is_no_xml_is_refused() {
-    let mut talk = Talk::new();
+    let mut harness = Harness::new();
     for text in ["", "<", "<a><b></a>", "garbage", "<a/><b/>"] {
-        let heard = talk.ask(ROOT, text);
-        let [(Channel::Response, answer)] = &heard[..] else { panic!("{text}: {heard:?}") };
-        assert!(answer.text.starts_with(b"<nack"), "{text}: {answer:?}");
+        let received = harness.send(ROOT, text);
+        let [(Channel::Response, response)] = &received[..] else { panic!("{text}: {received:?}") };
+        assert!(response.text.starts_with(b"<nack"), "{text}: {response:?}");
     }
     let frame = Frame { channel: Channel::Request, id: 1, error: 0, body: vec![0xff; 7] };
-    assert_eq!(talk.give(ROOT, frame).len(), 0);
-    assert_eq!(talk.status(ROOT, "st_nonsense", ""), ExitCode::PROTOCOL.0);
+    assert_eq!(harness.send_frame(ROOT, frame).len(), 0);
+    assert_eq!(harness.status(ROOT, "st_nonsense", ""), ExitCode::PROTOCOL.0);
 }
 
 #[test]
 fn who_does_not_read_is_left() {
-    let mut talk = Talk::new();
-    talk.fencer.handle(NOW, Input::Blocked(MEMBER));
-    let outputs: Vec<_> = std::iter::from_fn(|| talk.fencer.poll_output()).collect();
+    let mut harness = Harness::new();
+    harness.fencer.handle(NOW, Input::Blocked(MEMBER));
+    let outputs: Vec<_> = std::iter::from_fn(|| harness.fencer.poll_output()).collect();
     assert!(outputs.iter().any(|output| matches!(output, Output::Close { conn: MEMBER, .. })));
     let line = "Evicting client (unknown): it is not reading its messages";
     assert!(outputs.iter().any(|o| matches!(o, Output::Log { text, .. } if text == line)));
@@ -157,9 +159,9 @@ fn who_does_not_read_is_left() {
 
 #[test]
 fn self_fencing_follows_the_panic_action() {
-    let mut fencer = Talk::new().fencer;
+    let mut fencer = Harness::new().fencer;
     (fencer.config.reset, fencer.config.flush) = (Reset::CrashNow, true);
-    fencer.carry_out(NOW, Deed::Panic);
+    fencer.on_engine_output(NOW, Deed::Panic);
     let outputs: Vec<_> = std::iter::from_fn(|| fencer.poll_output()).collect();
     let exit = Output::Exit { code: exit::PANIC };
     assert_eq!(outputs, [Output::Flush, Output::Reset(Reset::CrashNow), exit]);

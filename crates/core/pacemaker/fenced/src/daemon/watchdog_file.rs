@@ -1,31 +1,33 @@
-//! [FENCE-32] Stores which nodes have a watchdog, for a start of the cluster without one of them.
+//! [FENCE-32] Stores which nodes have a watchdog. When the cluster starts without one of its nodes,
+//! that node cannot report its watchdog, and could otherwise not be fenced with it.
 
 use std::collections::BTreeMap;
 
 use sansio::edge::{FileFound, FileStep, FilesId, FilesOutcome, Lane, Level, Output};
 
-use super::Fencer;
+use super::{Outputs, log};
 
 const FILE: &str = "watchdog-nodes";
 const TEMPORARY: &str = "watchdog-nodes.new";
-const FILE_MAX: u64 = 1 << 24;
+const MAX_FILE_BYTES: u64 = 1 << 24;
 
 #[derive(Debug, Default)]
 pub(super) struct WatchdogFile {
-    /// The file's content, once it has been read.
+    /// The content that was last read or written, or `None` before the file has been read.
     stored: Option<BTreeMap<String, bool>>,
+    /// Whether a read or write is pending.
     is_busy: bool,
-    programs: u64,
+    last_request_id: u64,
 }
 
-impl Fencer {
-    /// Reads the file when watchdog fencing is first enabled, and rewrites it after each change.
-    pub(super) fn sync_watchdog_file(&mut self) {
-        let file = &mut self.watchdog_file;
-        let known = self.engine.as_ref().and_then(|engine| engine.known_watchdogs());
-        let Some(known) = known.filter(|_| !file.is_busy) else { return };
-        let steps = match &mut file.stored {
-            None => vec![FileStep::Read { name: FILE.into(), max: FILE_MAX }],
+impl WatchdogFile {
+    /// Reads the file on the first call, and afterwards rewrites it if it differs from `known`.
+    pub(super) fn sync(&mut self, known: &BTreeMap<String, bool>, out: &mut Outputs) {
+        if self.is_busy {
+            return;
+        }
+        let steps = match &mut self.stored {
+            None => vec![FileStep::Read { name: FILE.into(), max: MAX_FILE_BYTES }],
             Some(stored) if stored == known => return,
             Some(stored) => {
                 stored.clone_from(known);
@@ -36,27 +38,34 @@ impl Fencer {
                 ]
             }
         };
-        (file.is_busy, file.programs) = (true, file.programs + 1);
-        self.out.push(Output::Files { id: FilesId(file.programs), lane: Lane(0), steps });
+        self.is_busy = true;
+        self.last_request_id += 1;
+        out.push(Output::Files { id: FilesId(self.last_request_id), lane: Lane(0), steps });
     }
 
-    pub(super) fn on_watchdog_file(&mut self, outcome: FilesOutcome) {
-        self.watchdog_file.is_busy = false;
+    /// Handles the completion of a read or write. After the read, returns the file's content. A
+    /// missing or unreadable file counts as empty.
+    pub(super) fn on_done(
+        &mut self,
+        outcome: FilesOutcome,
+        out: &mut Outputs,
+    ) -> Option<BTreeMap<String, bool>> {
+        self.is_busy = false;
         if outcome.is_err() {
             let text = format!(
                 "Cannot use /var/lib/pacemaker/{FILE}. After a restart, watchdog fencing may fail \
                  for a node that has not joined since"
             );
-            self.log(Level::Warning, text);
+            log(out, Level::Warning, text);
         }
-        if self.watchdog_file.stored.is_none() {
-            let stored = match outcome.unwrap_or_default().pop() {
-                Some(FileFound::Content(Some(bytes))) => decode(&bytes),
-                _ => BTreeMap::new(),
-            };
-            self.engine.iter_mut().for_each(|engine| engine.restore_watchdogs(stored.clone()));
-            self.watchdog_file.stored = Some(stored);
+        if self.stored.is_some() {
+            return None;
         }
+        self.stored = Some(match outcome.unwrap_or_default().pop() {
+            Some(FileFound::Content(Some(bytes))) => decode(&bytes),
+            _ => BTreeMap::new(),
+        });
+        self.stored.clone()
     }
 }
 
@@ -67,6 +76,7 @@ fn encode(known: &BTreeMap<String, bool>) -> Vec<u8> {
     known.iter().flat_map(line).collect()
 }
 
+/// Any value other than `yes` counts as no watchdog, so a truncated line is harmless.
 fn decode(bytes: &[u8]) -> BTreeMap<String, bool> {
     let text = String::from_utf8_lossy(bytes);
     let pairs = text.lines().filter_map(|line| line.split_once(' '));

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use agents::fence::{
-    AgentCapabilities, Definition, can, effective_action, parse_host_list, parse_host_map,
-    split_entries,
+    AgentCapabilities, Definition, DeviceSupport, effective_action, parse_host_list,
+    parse_host_map, split_entries,
 };
 use pcmk_proto::fencer::integer;
 use pcmk_types::interval::interval_ms_or_zero;
@@ -16,6 +16,8 @@ use super::command::CommandId;
 pub const WATCHDOG: &str = "watchdog";
 /// The agent names of that device. The fencer implements their actions and never runs them.
 const WATCHDOG_AGENTS: [&str; 2] = ["fence_watchdog", "#watchdog"];
+/// How long the output of an agent's `list` action is cached.
+const LIST_CACHE_S: i64 = 60;
 
 /// How the fencer determines a device's targets (`pcmk_host_check`, FENCE-13).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,38 +36,120 @@ pub(crate) enum HostCheck {
 
 /// The cached output of an agent's `list` action.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct TargetList {
-    pub(crate) targets: Vec<String>,
-    pub(crate) listed_at_s: i64,
+struct TargetList {
+    targets: Vec<String>,
+    listed_at_s: i64,
+}
+
+/// The source of a device's registration. A device exists while it has at least one (FENCE-11).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Registrant {
+    /// The CIB configures the device, and allows it on this node.
+    Cib,
+    /// The executor or a tool. Starting a fence device's resource registers it in this way.
+    Client,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Device {
     pub(crate) def: Definition,
-    /// Names in `pcmk_host_list`.
-    pub(crate) host_list: Vec<String>,
-    /// The port of each node in `pcmk_host_map`, by lowercase node name.
-    host_map: BTreeMap<String, String>,
-    pub(crate) cached_targets: Option<TargetList>,
-    /// The agent's `list` action failed without a cached list, so the default host check is
-    /// `status`.
-    pub(crate) list_failed: bool,
-    /// A `monitor`, `list` or `status` action has succeeded on this node. Originators prefer
-    /// delegates with verified devices.
-    pub(crate) verified: bool,
-    pub(crate) from_cib: bool,
-    /// The executor or a tool has registered the device, which is what starting it means.
-    pub(crate) from_client: bool,
     /// The commands that are waiting for their delay or for a free slot.
     pub(crate) queue: VecDeque<CommandId>,
+    /// The names in `pcmk_host_list`.
+    host_list: Vec<String>,
+    /// The port of each node in `pcmk_host_map`, by lowercase node name.
+    host_map: BTreeMap<String, String>,
+    cached_targets: Option<TargetList>,
+    /// The agent's `list` action failed without a cached list, so the default host check is
+    /// `status`.
+    list_failed: bool,
+    is_verified: bool,
+    from_cib: bool,
+    from_client: bool,
 }
 
 impl Device {
+    /// Creates a device that has no registration yet.
     pub(crate) fn new(def: Definition) -> Self {
         let param = |name: &str| def.params.get(name).map_or("", String::as_str);
-        let hosts = parse_host_list(param("pcmk_host_list"));
-        let aliases = parse_host_map(param("pcmk_host_map"));
-        Self { host_list: hosts, host_map: aliases, def, ..Self::default() }
+        let host_list = parse_host_list(param("pcmk_host_list"));
+        let host_map = parse_host_map(param("pcmk_host_map"));
+        Self { host_list, host_map, def, ..Self::default() }
+    }
+
+    /// Takes over the registrations and the queued commands of the device's previous definition.
+    pub(crate) fn inherit(&mut self, previous: Self) {
+        (self.from_cib, self.from_client) = (previous.from_cib, previous.from_client);
+        self.queue = previous.queue;
+    }
+
+    pub(crate) fn register(&mut self, registrant: Registrant) {
+        match registrant {
+            Registrant::Cib => self.from_cib = true,
+            Registrant::Client => self.from_client = true,
+        }
+    }
+
+    /// Removes one registration. A device that a client has stopped is no longer verified.
+    pub(crate) fn unregister(&mut self, registrant: Registrant) {
+        debug_assert!(self.is_registered(), "a device without a registration is removed at once");
+        match registrant {
+            Registrant::Cib => self.from_cib = false,
+            Registrant::Client => (self.from_client, self.is_verified) = (false, false),
+        }
+    }
+
+    pub(crate) fn is_registered(&self) -> bool {
+        self.from_cib || self.from_client
+    }
+
+    pub(crate) fn is_registered_by(&self, registrant: Registrant) -> bool {
+        match registrant {
+            Registrant::Cib => self.from_cib,
+            Registrant::Client => self.from_client,
+        }
+    }
+
+    /// Whether a `monitor`, `list` or `status` action has succeeded on this node. Originators
+    /// prefer delegates with verified devices.
+    pub(crate) fn is_verified(&self) -> bool {
+        self.is_verified
+    }
+
+    pub(crate) fn record_success(&mut self, action: &str) {
+        self.is_verified |= matches!(action, "list" | "monitor" | "status");
+    }
+
+    /// Stores the output of a successful `list` action.
+    pub(crate) fn cache_targets(&mut self, targets: Vec<String>, now_s: i64) {
+        self.cached_targets = Some(TargetList { targets, listed_at_s: now_s });
+    }
+
+    pub(crate) fn has_cached_targets(&self) -> bool {
+        self.cached_targets.is_some()
+    }
+
+    /// Whether the cached list makes another `list` action unnecessary. An empty list does not,
+    /// because the device may not have been ready yet.
+    pub(crate) fn has_fresh_targets(&self, now_s: i64) -> bool {
+        self.cached_targets.as_ref().is_some_and(|list| {
+            !list.targets.is_empty() && list.listed_at_s + LIST_CACHE_S >= now_s
+        })
+    }
+
+    /// Whether the cached list, however old, contains a target or its port.
+    pub(crate) fn is_cached_target(&self, target: &str) -> bool {
+        let name = self.port_for(target).unwrap_or(target);
+        self.cached_targets.as_ref().is_some_and(|list| contains_ignore_case(&list.targets, name))
+    }
+
+    /// Makes `status` the default host check, for an agent whose `list` action does not work.
+    pub(crate) fn fall_back_to_status(&mut self) {
+        self.list_failed = true;
+    }
+
+    pub(crate) fn has_host_list(&self) -> bool {
+        !self.host_list.is_empty()
     }
 
     pub(crate) fn param(&self, name: &str) -> Option<&str> {
@@ -88,8 +172,12 @@ impl Device {
             },
             None if self.param("pcmk_host_list").is_some() => HostCheck::StaticList,
             None if self.param("pcmk_host_map").is_some() => HostCheck::StaticList,
-            None if capabilities.supports(can::LIST) && !self.list_failed => HostCheck::DynamicList,
-            None if capabilities.supports(can::STATUS) || self.list_failed => HostCheck::Status,
+            None if capabilities.supports(DeviceSupport::LIST) && !self.list_failed => {
+                HostCheck::DynamicList
+            }
+            None if capabilities.supports(DeviceSupport::STATUS) || self.list_failed => {
+                HostCheck::Status
+            }
             None => HostCheck::None,
         }
     }
@@ -110,12 +198,7 @@ impl Device {
     pub(crate) fn is_known_to_fence(&self, capabilities: &AgentCapabilities, target: &str) -> bool {
         match self.host_check(capabilities) {
             HostCheck::StaticList => self.lists_target(target),
-            HostCheck::DynamicList => {
-                let name = self.port_for(target).unwrap_or(target);
-                self.cached_targets
-                    .as_ref()
-                    .is_some_and(|listed| contains_ignore_case(&listed.targets, name))
-            }
+            HostCheck::DynamicList => self.is_cached_target(target),
             HostCheck::None => true,
             HostCheck::Status | HostCheck::Invalid(_) => false,
         }
@@ -167,6 +250,11 @@ pub(crate) fn is_fencing(action: &str) -> bool {
     matches!(action, "off" | "reboot" | "poweroff")
 }
 
+/// Whether an agent's metadata allows only the target to execute an action (`on_target`).
+pub(crate) fn runs_on_target_only(capabilities: &AgentCapabilities, action: &str) -> bool {
+    contains_ignore_case(&capabilities.on_target_actions, action)
+}
+
 pub(crate) fn is_watchdog_agent(agent: &str) -> bool {
     WATCHDOG_AGENTS.contains(&agent)
 }
@@ -208,11 +296,11 @@ mod tests {
 
     #[test]
     fn which_check_is_made() {
-        let check = |params: &[(&str, &str)], can| {
+        let check = |params: &[(&str, &str)], support| {
             device(params)
-                .host_check(&AgentCapabilities { support: can, ..AgentCapabilities::default() })
+                .host_check(&AgentCapabilities { support, ..AgentCapabilities::default() })
         };
-        let all = can::LIST | can::STATUS;
+        let all = DeviceSupport::LIST | DeviceSupport::STATUS;
         assert_eq!(check(&[("pcmk_host_list", "n1")], all), HostCheck::StaticList);
         assert_eq!(check(&[("pcmk_host_map", "n1:1")], all), HostCheck::StaticList);
         assert_eq!(
@@ -220,9 +308,12 @@ mod tests {
             HostCheck::None
         );
         assert_eq!(check(&[], all), HostCheck::DynamicList);
-        assert_eq!(check(&[], can::STATUS), HostCheck::Status);
-        assert_eq!(check(&[], 0), HostCheck::None);
-        assert_eq!(check(&[("pcmk_host_check", "x")], 0), HostCheck::Invalid("x".into()));
+        assert_eq!(check(&[], DeviceSupport::STATUS), HostCheck::Status);
+        assert_eq!(check(&[], DeviceSupport::empty()), HostCheck::None);
+        assert_eq!(
+            check(&[("pcmk_host_check", "x")], DeviceSupport::empty()),
+            HostCheck::Invalid("x".into())
+        );
     }
 
     #[test]
@@ -272,12 +363,15 @@ mod tests {
         );
         assert_eq!((limit("3"), limit("-1")), (Some(3), None));
         let device = device(&[("pcmk_off_timeout", "90s"), ("pcmk_reboot_timeout", "bad")]);
-        let timeout = |can| {
+        let timeout = |support| {
             device.action_timeout_s(
-                &AgentCapabilities { support: can, ..AgentCapabilities::default() },
+                &AgentCapabilities { support, ..AgentCapabilities::default() },
                 "reboot",
             )
         };
-        assert_eq!((timeout(0), timeout(can::REBOOT)), (Some(90), None));
+        assert_eq!(
+            (timeout(DeviceSupport::empty()), timeout(DeviceSupport::REBOOT)),
+            (Some(90), None)
+        );
     }
 }

@@ -3,10 +3,28 @@
 use std::ops::RangeInclusive;
 
 use agents::fence::{AgentCapabilities, Definition};
+use pcmk_types::FeatureSet;
 
 use super::device::{Device, HostCheck, WATCHDOG, is_watchdog_agent};
-use super::topology::{Matches, Topology};
-use crate::Configured;
+use super::nodes::Nodes;
+use super::topology::{Level, Matches, Topology};
+
+/// The part of the CIB that the fencer of one node needs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Configured=FencingConfig"]
+pub struct Configured {
+    /// The fence devices that this node may use.
+    pub devices: Vec<Definition>,
+    /// The levels of the fencing topology, including invalid ones.
+    pub levels: Vec<Level>,
+    /// `stonith-watchdog-timeout` in milliseconds, or 0 if watchdog fencing is disabled.
+    pub watchdog_ms: u64,
+    pub nodes: Nodes,
+    /// A log line for each device that this node must not use, with the reason.
+    pub ignored_devices: Vec<String>,
+    /// The feature set whose defaults apply to devices.
+    pub feature_set: FeatureSet,
+}
 
 /// A device that may be able to fence a target.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +62,7 @@ impl Configured {
     pub fn has_watchdog(&self, target: &str) -> bool {
         let device = self.devices.iter().find(|def| def.id == WATCHDOG).cloned().map(Device::new);
         self.watchdog_ms > 0
-            && device.is_none_or(|it| it.host_list.is_empty() || it.lists_target(target))
+            && device.is_none_or(|it| !it.has_host_list() || it.lists_target(target))
     }
 
     /// The device IDs of each topology level that applies to `target`, in order.

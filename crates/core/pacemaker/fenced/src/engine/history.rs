@@ -13,7 +13,7 @@ use sansio::edge::Level;
 
 use super::operation::{Operation, State};
 use super::replies::Notice;
-use super::{Deed, Engine, epoch_s};
+use super::{Deed, Engine, epoch_s, timestamp};
 
 /// The limit of completed operations. When it is exceeded, only the newest half is kept.
 const MAX_COMPLETED: usize = 500;
@@ -94,13 +94,37 @@ impl Engine {
         self.operations.values().filter(|operation| operation.is_pending_here()).count()
     }
 
+    /// Whether the same action has succeeded on the target within the client's `--tolerance`.
+    pub(super) fn was_fenced_recently(
+        &mut self,
+        now: Now,
+        target: &str,
+        action: &str,
+        tolerance_s: i64,
+    ) -> bool {
+        let is_recent = |operation: &&Operation| {
+            operation.state == State::Done
+                && operation.action == action
+                && operation.has_target(target)
+                // The absolute difference keeps a timestamp from a peer's fast clock from staying
+                // recent.
+                && operation.completed_at.0.abs_diff(epoch_s(now)) <= tolerance_s.unsigned_abs()
+        };
+        let recent = self.operations.values().find(is_recent).filter(|_| tolerance_s > 0);
+        let Some(recent) = recent else { return false };
+        let text = format!(
+            "Target {target} was fenced ({action}) less than {tolerance_s}s ago by {} on behalf of {}",
+            recent.delegate.as_deref().unwrap_or("unknown node"),
+            recent.originator
+        );
+        self.log(Level::Notice, text);
+        true
+    }
+
     /// Removes the completed operations of one target, or of all targets.
     fn clean_up_history(&mut self, target: Option<&str>) {
-        let matches_target = |operation: &Operation| {
-            target.is_none_or(|target| {
-                operation.target.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(target))
-            })
-        };
+        let matches_target =
+            |operation: &Operation| target.is_none_or(|target| operation.has_target(target));
         self.operations
             .retain(|_, operation| !operation.state.is_complete() || !matches_target(operation));
         self.notify_history();
@@ -108,11 +132,8 @@ impl Engine {
 
     /// The history of one target, or of all targets. Only peers need the operation IDs.
     fn history_for(&self, target: Option<&str>, with_id: bool) -> Message {
-        let matches_target = |operation: &&Operation| {
-            target.is_none_or(|target| {
-                operation.target.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(target))
-            })
-        };
+        let matches_target =
+            |operation: &&Operation| target.is_none_or(|target| operation.has_target(target));
         history_message(self.operations.values().filter(matches_target), with_id)
     }
 
@@ -136,9 +157,8 @@ impl Engine {
         let response = if is_differential {
             None
         } else {
-            let is_newer_here: Vec<&Operation> =
-                self.operations.values().filter(is_newer_here).collect();
-            (!is_newer_here.is_empty()).then(|| history_message(is_newer_here.into_iter(), true))
+            let newer: Vec<&Operation> = self.operations.values().filter(is_newer_here).collect();
+            (!newer.is_empty()).then(|| history_message(newer.into_iter(), true))
         };
         let mut changed = false;
         for (id, mut operation) in peer_entries {
@@ -149,7 +169,7 @@ impl Engine {
             let is_outdated =
                 |known: &Operation| !known.state.is_complete() && !known.is_pending_here();
             if known.is_none_or(|known| is_outdated(known) && !is_pending) {
-                if is_pending && !self.is_there(&operation.originator) {
+                if is_pending && !self.nodes.is_peer(&operation.originator) {
                     // Its originator has left, so it would stay pending forever.
                     continue;
                 }
@@ -185,13 +205,13 @@ impl Engine {
             );
             self.log(Level::Warning, text);
             operation.state = State::Failed;
-            operation.completed_at = (epoch_s(now), now.wall.0.rem_euclid(1_000_000_000));
+            operation.completed_at = timestamp(now);
             let reason = "Initiated by earlier fencer process and presumed failed";
             operation.result = Verdict::invalid(ExitCode::EXPIRED, reason);
         }
         self.operations.insert(Arc::clone(&id), operation);
         if orphaned {
-            self.broadcast(&id);
+            self.broadcast_final_result(&id);
         }
     }
 

@@ -7,23 +7,41 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use agents::fence::{AgentCapabilities, Definition, can};
-use agents::standard::output_of;
+use agents::MetadataError;
+use agents::fence::{AgentCapabilities, Definition, DeviceSupport};
 use pcmk_types::codes::ReturnCode;
 use sansio::Now;
 use sansio::edge::{ChildEvent, Level};
 
 use super::device::is_watchdog_agent;
-use super::{ChildPurpose, Engine, Timer};
+use super::spawn::ChildPurpose;
+use super::{Engine, Timer};
 
 /// The timeout of an agent's `metadata` action.
 const QUERY_TIMEOUT_MS: u64 = 10_000;
 /// The delay before the first retry of a failed query. It doubles with each further failure.
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(160);
-/// How many lines of each of an agent's outputs are logged, and how many characters of each line.
-const MAX_LOGGED_LINES: usize = 100;
-const MAX_LOGGED_LINE_CHARS: usize = 1000;
+
+/// Why an agent's metadata could not be retrieved.
+#[derive(Debug, thiserror::Error)]
+enum QueryError {
+    #[error("the agent exited with status {0}")]
+    ExitStatus(i32),
+    #[error("the agent was killed by signal {0}")]
+    Signal(i32),
+    #[error("the agent timed out")]
+    Timeout,
+    #[error("the agent is not installed on this node")]
+    NotInstalled,
+    #[error("the agent could not be executed: {}", .0.text())]
+    Spawn(ReturnCode),
+    /// The driver could not read a secret, and has described why.
+    #[error("{reason}")]
+    Secret { reason: String },
+    #[error(transparent)]
+    Malformed(#[from] MetadataError),
+}
 
 /// The state of one agent's metadata. `retry_delay` applies if the latest query fails or has
 /// failed.
@@ -80,7 +98,7 @@ impl CapabilityCache {
 fn assumed_capabilities(device: &Definition) -> AgentCapabilities {
     match device.unfences {
         true => AgentCapabilities {
-            support: can::ON,
+            support: DeviceSupport::ON,
             on_target_actions: vec!["on".into()],
             ..AgentCapabilities::default()
         },
@@ -144,7 +162,7 @@ impl Engine {
             return;
         };
         let retry_delay = *retry_delay;
-        let known = match parse_query_result(event) {
+        let state = match parse_query_result(event) {
             Ok((capabilities, repair)) => {
                 if let Some(what) = repair {
                     let text = format!("Metadata of fencing agent {agent} was repaired: {what}");
@@ -165,27 +183,12 @@ impl Engine {
                 }
             }
         };
-        self.metadata.states.insert(agent.to_owned(), known);
+        self.metadata.states.insert(agent.to_owned(), state);
         let its_devices = self.devices.iter().filter(|(_, device)| device.def.agent == agent);
         for id in its_devices.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
             self.log_device_requirements(&id);
             self.resume_searches(now, &id);
             self.start_ready_commands(now, &id);
-        }
-    }
-
-    /// Logs an agent's stderr, and its stdout if `with_stdout`. Many agents print the reason
-    /// for a failure to stdout.
-    pub(super) fn log_agent_output(&mut self, agent: &str, event: &ChildEvent, with_stdout: bool) {
-        let Some(output) = output_of(event) else { return };
-        let stdout = with_stdout.then_some(("stdout", &output.stdout));
-        for (stream, bytes) in stdout.into_iter().chain([("stderr", &output.stderr)]) {
-            let text = String::from_utf8_lossy(bytes);
-            for line in text.lines().filter(|line| !line.trim().is_empty()).take(MAX_LOGGED_LINES) {
-                let line: String =
-                    line.chars().filter(|c| !c.is_control()).take(MAX_LOGGED_LINE_CHARS).collect();
-                self.log(Level::Warning, format!("{agent}[{}] {stream}: [ {line} ]", output.pid));
-            }
         }
     }
 
@@ -206,24 +209,17 @@ impl Engine {
     }
 }
 
+/// The agent's capabilities, and what had to be repaired in its metadata.
 fn parse_query_result(
     event: &ChildEvent,
-) -> Result<(AgentCapabilities, Option<&'static str>), String> {
-    let ChildEvent::Exited { code: 0, said } = event else {
-        return Err(match event {
-            ChildEvent::Exited { code, .. } => format!("the agent exited with status {code}"),
-            ChildEvent::Signalled { signal, .. } => {
-                format!("the agent was killed by signal {signal}")
-            }
-            ChildEvent::TimedOut { .. } => "the agent timed out".into(),
-            ChildEvent::SpawnFailed { found: false, .. } => {
-                "the agent is not installed on this node".into()
-            }
-            ChildEvent::SpawnFailed { errno, .. } => {
-                format!("the agent could not be executed: {}", ReturnCode(*errno).text())
-            }
-            ChildEvent::NoSecret { why } => why.clone(),
-        });
-    };
-    AgentCapabilities::parse(&said.stdout).map_err(|why| why.to_string())
+) -> Result<(AgentCapabilities, Option<&'static str>), QueryError> {
+    match event {
+        ChildEvent::Exited { code: 0, said } => Ok(AgentCapabilities::parse(&said.stdout)?),
+        ChildEvent::Exited { code, .. } => Err(QueryError::ExitStatus(*code)),
+        ChildEvent::Signalled { signal, .. } => Err(QueryError::Signal(*signal)),
+        ChildEvent::TimedOut { .. } => Err(QueryError::Timeout),
+        ChildEvent::SpawnFailed { found: false, .. } => Err(QueryError::NotInstalled),
+        ChildEvent::SpawnFailed { errno, .. } => Err(QueryError::Spawn(ReturnCode(*errno))),
+        ChildEvent::NoSecret { why } => Err(QueryError::Secret { reason: why.clone() }),
+    }
 }

@@ -1,21 +1,29 @@
-//! The fencer's protocol: everything but how texts and children get where they go.
+//! The fencer's protocol, without the transport of messages and the execution of processes.
 //!
 //! ```text
-//!   request ─▶ Operation: ask all who can ─▶ answers ─▶ ask one to do it ─▶ its answer
-//!                 (operation/)                              │                   │
-//!              Search: which of ours can ◀── peers' queries │     next device, level, peer
-//!              Command: a device's agent ◀──────────────────┘        or the end, told to all
+//!   originator (`operation`)                      each peer, including the originator
+//!   ────────────────────────                      ───────────────────────────────────
+//!   a client's request begins an operation
+//!   broadcast the query ──────────────────────▶   find the capable local devices (`search`)
+//!   select a delegate ◀───────────────────────    reply with them
+//!   request one action from it ───────────────▶   the delegate runs the agent (`command`)
+//!   next device, level or delegate ◀──────────    reply with the action's result
+//!   broadcast the final result ───────────────▶   update the `history`, notify clients
 //! ```
 //!
-//! Every node has a record of every operation, by what the owner tells; only the owner
-//! acts on it. A result counts for clients when it comes back in the group's order.
+//! `requests` dispatches incoming requests, and `replies` builds the replies and notifications.
+//! `configuration` and `registry` maintain the devices and the topology, and `metadata` queries
+//! the agents' capabilities. `watchdog` and `watchdog_evidence` hold the facts on which watchdog
+//! fencing relies.
 
 mod command;
+mod configuration;
 mod device;
 mod fencing_config;
 mod history;
 mod inspect;
 mod metadata;
+mod nodes;
 mod operation;
 mod param_checks;
 mod registry;
@@ -34,223 +42,191 @@ use std::sync::Arc;
 
 use pcmk_proto::fencer::Message;
 use pcmk_types::FeatureSet;
-use sansio::edge::{Child, ChildEvent, Level as LogLevel, Spawn};
+use sansio::edge::{Level as LogLevel, Spawn};
 use sansio::{Mono, Now, Outbox, Rng};
 
-use self::replies::Requester;
 use crate::timers::Timers;
 use command::{Command, CommandId};
+use configuration::ConfigState;
 use device::Device;
 use metadata::CapabilityCache;
+use nodes::{NodeDirectory, PeerChange};
 use operation::Operation;
 use search::{Search, SearchId};
+use spawn::Children;
 use topology::Topology;
 use watchdog::Watchdog;
+use watchdog_evidence::WatchdogEvidence;
 
 pub use device::WATCHDOG;
-pub use fencing_config::Reach;
+pub use fencing_config::{Configured, Reach};
+pub use nodes::Nodes;
 pub use replies::Notice;
 pub use topology::{Level, Matches, Whom};
 
-/// Worst case of one input: everything that waits ends, and everybody is told.
-const OUTBOX: usize = 1 << 20;
+/// The most outputs of one input, which may complete every pending command and operation.
+const MAX_OUTPUTS: usize = 1 << 20;
 
-/// What an engine is told at its start.
+/// The settings that stay fixed for an engine's lifetime.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// This node's name.
+    /// The local node's name.
     #[deprecated = "later:own=node_name"]
     pub own: String,
-    /// The process id, by which peers know requests that were handed on.
+    /// The fencer's process ID, which is part of the client name of relayed requests.
     pub pid: u32,
-    /// There are no peers: everything is done here.
+    /// Whether there is no cluster. Fencing requests then run directly on the local devices.
     #[deprecated = "later:alone=stand_alone"]
     pub alone: bool,
-    /// What agents find in their environment.
+    /// The environment of fence agents.
     pub environment: Vec<(String, String)>,
-    /// Makes ids and random delays; no other life of any node has the same.
+    /// Seeds operation IDs and random delays. It must differ between nodes and between runs.
     pub seed: u64,
-    /// How patterns of the topology are matched.
+    /// Evaluates the `target-pattern` of topology levels.
     #[deprecated = "later:matches=pattern_matcher"]
     pub matches: Matches,
     /// `SBD_WATCHDOG_TIMEOUT` in milliseconds, if it is set.
     pub sbd_timeout_ms: Option<u64>,
 }
 
-/// A client as requests know it.
+/// The local IPC client that has sent a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Client {
-    /// Its id.
+    /// The ID of its connection, to which replies are addressed.
     pub id: String,
-    /// Its name and process id.
+    /// `NAME.PID`, for logs and the history.
     pub name: String,
-    /// Whether it may change devices and topology.
+    /// Whether it runs as root or `hacluster`. Only such a client may change devices and levels,
+    /// confirm a fencing, or report on watchdogs.
     pub privileged: bool,
 }
 
-/// Something that the daemon around is to do.
+/// An action that the engine's owner must perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[deprecated = "later:Deed=EngineOutput"]
 pub enum Deed {
-    /// Send a message to a peer, or to all, this one too.
+    /// Send a message to another fencer.
     Send {
-        /// Its name.
+        /// The peer's name, or `None` to broadcast to all peers including this one.
         to: Option<String>,
-        /// The message.
         text: String,
     },
-    /// Answer a client: as the response that it waits for, else as an event.
+    /// Send a message to one local client, if it is still connected.
     #[deprecated = "later:Answer=Reply"]
     Answer {
-        /// Its id.
+        /// The client's [`Client::id`].
         client: String,
-        /// Whether it waits.
+        /// Whether it is the response to a synchronous request. If not, it is sent as an event.
         sync: bool,
-        /// The answer.
         text: String,
     },
-    /// Tell all clients that want to know of this.
+    /// Send a notification to the local clients that have subscribed to its kind.
     Notify {
-        /// What it is about.
         notice: Notice,
-        /// The notification.
         text: String,
     },
-    /// Start an agent.
+    /// Start a fence agent.
     Spawn(Spawn),
-    /// End this machine at once: the cluster relies on it.
+    /// Reset this node at once, because it is the target of watchdog fencing.
     Panic,
-    /// Say something to the administrator.
     Log {
-        /// How important it is.
         level: LogLevel,
-        /// What.
         text: String,
     },
 }
 
-/// What a deadline is for.
+/// The engine's timers. `Arc<str>` is the ID of an operation. Timers with equal deadlines expire
+/// in the order of these variants.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Timer {
-    /// The delay before a command is over.
+    /// The delay before a command may start.
     Delay(CommandId),
-    /// An agent that failed is tried again.
+    /// The pause before a command's failed agent is run again.
     Retry(CommandId),
-    /// An agent is asked again what it is.
+    /// The pause before the named agent's failed metadata query is repeated.
     MetadataRetry(String),
-    /// Peers had time enough to say who can.
+    /// The time limit for replies to an operation's query.
     Query(Arc<str>),
-    /// A peer had time enough to do it.
+    /// The time limit for the delegate's result.
     Delegate(Arc<str>),
-    /// The target's watchdog had time enough.
+    /// The wait for the target's watchdog.
     Watchdog(Arc<str>),
-    /// All together had time enough.
+    /// The time limit for a whole operation, or for a merged operation's wait.
     Total(Arc<str>),
-    /// The first configuration had time enough to come.
+    /// How long searches wait for the first configuration.
     FirstConfig,
 }
 
-/// Whose child it is.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum ChildPurpose {
-    Command(CommandId),
-    Metadata(String),
-}
-
-/// What the CIB says that is asked for now and then.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[deprecated = "later:Nodes=CibNodes"]
-pub struct Nodes {
-    /// Names by number.
-    pub names: BTreeMap<u32, String>,
-    /// Permanent attributes by name of node.
-    pub attributes: BTreeMap<String, Vec<(String, String)>>,
-}
-
-/// See the module's header.
+/// The state machine of one node's fencer. After each input, its owner must drain
+/// [`Engine::poll_output`] and check [`Engine::poll_timeout`].
 pub struct Engine {
     settings: Settings,
-    /// Peers whose fencers are there, this one too, by their names.
-    peers: BTreeSet<String>,
-    /// Node names by ID from the cluster layer, which knows them also without a CIB.
-    peer_names: BTreeMap<u32, String>,
-    nodes: Nodes,
+    nodes: NodeDirectory,
+    config: ConfigState,
     feature_set: FeatureSet,
+    /// The devices that are registered on this node, by ID.
     devices: BTreeMap<String, Device>,
     metadata: CapabilityCache,
     topology: Topology,
-    /// The levels of the CIB when it was last read.
-    cib_levels: Vec<Level>,
     watchdog: Watchdog,
-    evidence: watchdog_evidence::Evidence,
+    evidence: WatchdogEvidence,
     commands: BTreeMap<CommandId, Command>,
     searches: BTreeMap<SearchId, Search>,
-    /// The configuration is being read: who asks for devices waits.
-    reading: bool,
-    /// The levels of the topology are known: without them one device of several would count as
-    /// the whole.
-    knows_levels: bool,
-    /// What was to be fenced before that.
-    early: Vec<(Requester, Message)>,
+    /// The pending and completed operations of all nodes, which form the history.
     operations: BTreeMap<Arc<str>, Operation>,
-    children: BTreeMap<Child, ChildPurpose>,
-    /// The last number that was given to a command, search or child.
+    children: Children,
+    /// The latest ID of a command, search or child process. They share one sequence.
     last_id: u64,
-    /// Results that were told to all.
+    /// The `count` attribute of the latest final result that this node sent.
     broadcast_count: i32,
     rng: Rng,
     timers: Timers<Timer>,
-    /// What the deadline was for that was handled last.
+    /// The name of the timer that expired last, for the simulator.
     last_timer: Option<&'static str>,
     out: Outbox<Deed>,
 }
 
 impl Engine {
-    /// Nothing is known yet.
+    /// Creates an engine without devices, whose only peer is the local node.
     pub fn new(settings: Settings) -> Self {
         Self {
-            peers: BTreeSet::from([settings.own.clone()]),
-            peer_names: BTreeMap::new(),
-            nodes: Nodes::default(),
+            nodes: NodeDirectory::new(settings.own.clone()),
+            config: ConfigState::default(),
             feature_set: FeatureSet::DEFAULT,
             devices: BTreeMap::new(),
             metadata: CapabilityCache::default(),
             topology: Topology::default(),
-            cib_levels: Vec::new(),
             watchdog: Watchdog::default(),
-            evidence: watchdog_evidence::Evidence::default(),
+            evidence: WatchdogEvidence::default(),
             commands: BTreeMap::new(),
             searches: BTreeMap::new(),
-            reading: false,
-            knows_levels: true,
-            early: Vec::new(),
             operations: BTreeMap::new(),
-            children: BTreeMap::new(),
+            children: Children::default(),
             last_id: 0,
             broadcast_count: 0,
             rng: Rng::new(settings.seed),
             timers: Timers::default(),
             last_timer: None,
-            out: Outbox::with_bound(OUTBOX),
+            out: Outbox::with_bound(MAX_OUTPUTS),
             settings,
         }
     }
 
-    /// This node's name.
+    /// The local node's name.
     #[deprecated = "later:own=node_name"]
     pub fn own(&self) -> &str {
         &self.settings.own
     }
 
-    /// A message of a client.
     #[deprecated = "later:client=handle_client_message"]
     pub fn client(&mut self, now: Now, client: &Client, message: &Message) {
         self.on_request(now, Some(client), message);
     }
 
-    /// A message of a peer, also of this node.
+    /// Handles a message from the CPG group, which also delivers this node's own messages.
     #[deprecated = "later:peer=handle_peer_message"]
     pub fn peer(&mut self, now: Now, from: &str, mut message: Message) {
+        // The cluster layer identifies the sender. What the message itself states is not trusted.
         message.set("src", from);
         match message.attr("st_op") {
             Some("poke") => self.on_poke(now, from, &message),
@@ -263,23 +239,18 @@ impl Engine {
         }
     }
 
-    /// The fencers that are there now, this one too.
+    /// Sets the nodes whose fencer is in the CPG group, including this one.
     #[deprecated = "later:members=set_peers"]
-    pub fn members(&mut self, now: Now, members: BTreeSet<String>) {
-        let lost: Vec<String> = self.peers.difference(&members).cloned().collect();
-        if lost.is_empty() && self.peers == members {
-            return;
-        }
-        let joined: Vec<String> = members.difference(&self.peers).cloned().collect();
-        self.peers = members;
+    pub fn members(&mut self, now: Now, peers: BTreeSet<String>) {
+        let Some(PeerChange { joined, lost }) = self.nodes.set_peers(peers) else { return };
         self.presume_watchdogs();
         if !joined.is_empty() {
-            self.broadcast_report();
+            self.broadcast_watchdog_report();
         }
         self.operations.values_mut().for_each(|operation| operation.note_joins(&joined));
         for name in lost {
-            self.on_report(now, &name, None);
-            self.watchdog.lost(now, &name);
+            self.evidence.replace_report(now, &name, None, &mut self.watchdog);
+            self.watchdog.record_loss(now, &name);
             self.on_peer_lost(now, &name);
         }
         self.on_peers_changed(now);
@@ -287,40 +258,40 @@ impl Engine {
 
     /// Sets the node names that the cluster layer knows, by node ID.
     pub fn set_peer_names(&mut self, names: BTreeMap<u32, String>) {
-        self.peer_names = names;
+        self.nodes.set_cluster_names(names);
     }
 
-    /// Whether this node is one of a majority.
-    #[deprecated = "later:quorum=set_quorum"]
-    pub fn quorum(&mut self, now: Now, quorate: bool) {
-        self.watchdog.quorum(now, quorate);
+    /// Sets Corosync's members, whether or not they run a fencer: each node ID with its name in
+    /// the node list, if it has one.
+    #[deprecated = "later:ring=set_ring_members"]
+    pub fn ring(&mut self, now: Now, members: BTreeMap<u32, Option<String>>) {
+        self.watchdog.set_ring(now, members, &self.nodes);
     }
 
-    /// What a child came to.
-    #[deprecated = "later:child=handle_child_event"]
-    pub fn child(&mut self, now: Now, child: Child, event: &ChildEvent) {
-        match self.children.remove(&child) {
-            Some(ChildPurpose::Command(id)) => self.on_agent_exit(now, id, event),
-            Some(ChildPurpose::Metadata(agent)) => self.on_metadata_result(now, &agent, event),
-            None => self.log(
-                LogLevel::Error,
-                format!("Ignoring result of unknown child process {}", child.0),
-            ),
+    /// Sets the Corosync members that are idle (VQ-17), which shows whether a target has rebooted.
+    #[deprecated = "later:idle_members=set_idle_members"]
+    pub fn idle_members(&mut self, now: Now, idle: BTreeSet<u32>) {
+        for name in self.watchdog.set_idle(idle, &self.nodes) {
+            self.on_rebooted(now, &name);
         }
     }
 
-    /// The next thing to do.
+    #[deprecated = "later:quorum=set_quorum"]
+    pub fn quorum(&mut self, now: Now, quorate: bool) {
+        self.watchdog.set_quorum(now, quorate);
+    }
+
     #[deprecated = "later:poll=poll_output"]
     pub fn poll(&mut self) -> Option<Deed> {
         self.out.pop()
     }
 
-    /// When [`Engine::handle_timeout`] wants to be called.
+    /// When [`Engine::handle_timeout`] must be called next.
     pub fn poll_timeout(&self) -> Option<Mono> {
         self.timers.next_deadline()
     }
 
-    /// Handles one due deadline.
+    /// Handles the earliest expired timer, if there is one.
     pub fn handle_timeout(&mut self, now: Now) {
         let due = self.timers.pop_due(now.mono);
         self.last_timer = due.as_ref().map(Timer::name);
@@ -350,41 +321,51 @@ impl Engine {
         self.settings.own.eq_ignore_ascii_case(name)
     }
 
-    /// Whether a peer's fencer is there.
-    fn is_there(&self, name: &str) -> bool {
-        self.peers.iter().any(|peer| peer.eq_ignore_ascii_case(name))
+    /// The node name for a request's target. If the request gives a node ID that is unknown, the
+    /// target is taken as a name.
+    fn resolve_target(&self, target: &str, is_node_id: bool) -> String {
+        let id = is_node_id.then(|| target.trim().parse::<u32>().ok()).flatten();
+        id.and_then(|id| self.nodes.name_of(id)).cloned().unwrap_or_else(|| target.to_owned())
     }
 
-    /// The name of a node that a request names by its number.
-    fn resolve_target(&self, target: &str, by_number: bool) -> String {
-        let number = by_number.then(|| target.trim().parse::<u32>().ok()).flatten();
-        let name = number
-            .and_then(|number| self.nodes.names.get(&number).or(self.peer_names.get(&number)));
-        name.cloned().unwrap_or_else(|| target.to_owned())
+    /// The devices of each of a target's topology levels, or `None` if it has no topology.
+    fn levels_for(&self, target: &str) -> Option<&BTreeMap<i32, Vec<String>>> {
+        self.topology.levels_for(target, self.settings.matches, self.nodes.attributes())
+    }
+
+    /// The IDs of the matching operations, so that the caller can change them one by one.
+    fn operation_ids(&self, is_match: impl Fn(&Operation) -> bool) -> Vec<Arc<str>> {
+        let matching = self.operations.values().filter(|operation| is_match(operation));
+        matching.map(|operation| Arc::clone(&operation.id)).collect()
     }
 }
 
-/// Seconds since 1970, for people.
+/// The wall-clock time in seconds since the epoch.
 fn epoch_s(now: Now) -> i64 {
     now.wall.0.div_euclid(1_000_000_000)
 }
 
-/// A span of seconds that is none below zero.
+/// The wall-clock time in seconds and nanoseconds, as the history stores it.
+fn timestamp(now: Now) -> (i64, i64) {
+    (epoch_s(now), now.wall.0.rem_euclid(1_000_000_000))
+}
+
+/// Converts seconds to a duration. A negative number counts as zero.
 fn duration_s(seconds: i64) -> std::time::Duration {
     std::time::Duration::from_secs(u64::try_from(seconds).unwrap_or(0))
 }
 
-/// With a fifth more: for the way there and back.
+/// Adds 20% to a timeout, to allow for the messages to and from a peer (FENCE-22).
 fn with_margin(seconds: i64) -> i64 {
     seconds.saturating_mul(12) / 10
 }
 
-/// ` targeting NAME`, as logs have it.
+/// ` targeting NAME` for log messages, or nothing if there is no target.
 fn targeting(target: Option<&str>) -> String {
     target.map(|target| format!(" targeting {target}")).unwrap_or_default()
 }
 
 /// `1 device`, `2 devices`.
-fn pluralize(count: usize, what: &str) -> String {
-    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+fn pluralize(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

@@ -203,8 +203,7 @@ impl Engine {
     /// The target still has power, and can receive the reply.
     fn is_part_of_level(&self, command: &Command) -> bool {
         let (Some(target), Some(device)) = (&command.target, &command.device) else { return false };
-        let levels =
-            self.topology.levels_for(target, self.settings.matches, &self.nodes.attributes);
+        let levels = self.levels_for(target);
         let mut levels = levels.into_iter().flat_map(std::collections::BTreeMap::values);
         levels.any(|devices| devices.len() > 1 && devices.contains(device))
     }
@@ -310,8 +309,8 @@ impl DeviceWriter<'_> {
             self.set("namespace", namespace);
         }
         self.set("agent", &device.def.agent);
-        self.set("st_monitor_verified", if device.verified { "1" } else { "0" });
-        self.set("st_device_support_flags", &self.capabilities.support.to_string());
+        self.set("st_monitor_verified", if device.is_verified() { "1" } else { "0" });
+        self.set("st_device_support_flags", &self.capabilities.support.bits().to_string());
     }
 
     /// Writes whether the device is required for `action`, and the action's timeout and delays.

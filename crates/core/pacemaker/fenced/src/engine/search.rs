@@ -5,25 +5,24 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use agents::fence::{can, targets};
+use agents::fence::{DeviceSupport, targets};
 use pcmk_proto::fencer::{Verdict, options};
+use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level;
 
 use super::command::{Command, CommandId, CommandPurpose};
-use super::device::{HostCheck, TargetList, contains_ignore_case};
+use super::device::{HostCheck, runs_on_target_only};
 use super::replies::Requester;
-use super::{Engine, epoch_s, pluralize, spawn};
+use super::{Engine, epoch_s, pluralize};
 
-/// How long the output of an agent's `list` action is cached.
-const LIST_CACHE_S: i64 = 60;
 /// The exit statuses of `status` that mean that the target is on or off, so the device controls it.
 const STATUS_ON_OR_OFF: [i32; 2] = [0, 2];
 /// The exit status of `status` that means that the agent does not know the target.
 const STATUS_UNKNOWN_TARGET: i32 = 1;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SearchId(pub(super) u64);
+pub(super) struct SearchId(u64);
 
 /// What a search's result is used for.
 #[derive(Clone, Debug)]
@@ -50,11 +49,11 @@ pub(super) struct Search {
     /// The devices whose `list` or `status` action is pending.
     awaiting_agent: BTreeSet<String>,
     capable: BTreeSet<String>,
-    pub(super) purpose: SearchPurpose,
+    purpose: SearchPurpose,
 }
 
 impl Search {
-    pub(super) fn new(target: Option<&str>, action: Option<&str>, then: SearchPurpose) -> Self {
+    pub(super) fn new(target: Option<&str>, action: Option<&str>, purpose: SearchPurpose) -> Self {
         Self {
             target: target.map(str::to_owned),
             action: action.map(str::to_owned),
@@ -64,7 +63,7 @@ impl Search {
             awaiting_metadata: BTreeSet::new(),
             awaiting_agent: BTreeSet::new(),
             capable: BTreeSet::new(),
-            purpose: then,
+            purpose,
         }
     }
 }
@@ -86,11 +85,12 @@ impl Engine {
         }
         let id = SearchId(self.next_id());
         self.searches.insert(id, search);
-        if !self.reading {
+        if !self.config.is_reading() {
             self.run_search(now, id);
         }
     }
 
+    /// Checks every registered device for a search. It runs again when the configuration changes.
     pub(super) fn run_search(&mut self, now: Now, id: SearchId) {
         let devices: Vec<String> = self.devices.keys().cloned().collect();
         if let Some(search) = self.searches.get_mut(&id) {
@@ -129,6 +129,7 @@ impl Engine {
         search.awaiting_metadata.remove(device);
     }
 
+    /// Applies a device's host check to a search, and logs the result if it is known at once.
     fn eligibility(&mut self, now: Now, id: SearchId, device_id: &str) -> Eligibility {
         let Some(search) = self.searches.get(&id).cloned() else { return Eligibility::Incapable };
         let Some(device) = self.devices.get(device_id) else { return Eligibility::Incapable };
@@ -137,7 +138,7 @@ impl Engine {
         };
         let Some(action) = search.action.as_deref() else { return Eligibility::Incapable };
         let Some(target) = search.target.as_deref() else { return Eligibility::Capable };
-        let (can, why) = if action == "on" && !capabilities.supports(can::ON) {
+        let (is_capable, why) = if action == "on" && !capabilities.supports(DeviceSupport::ON) {
             (false, "Agent does not support 'on'".to_owned())
         } else if !self.may_execute_any_phase(device_id, action, target, search.allows_self_fencing)
         {
@@ -151,38 +152,25 @@ impl Engine {
                 HostCheck::StaticList => (device.lists_target(target), "static-list".into()),
                 HostCheck::Invalid(value) => (false, format!("Invalid pcmk_host_check: {value}")),
                 HostCheck::Status => {
-                    self.queue_host_check(
-                        now,
-                        id,
-                        device_id,
-                        "status",
-                        Some(target),
-                        search.timeout_s,
-                    );
+                    self.queue_host_check(now, id, device_id, Some(target), search.timeout_s);
                     return Eligibility::AwaitingAgent;
                 }
+                HostCheck::DynamicList if device.has_fresh_targets(epoch_s(now)) => {
+                    (device.is_cached_target(target), "dynamic-list".into())
+                }
                 HostCheck::DynamicList => {
-                    // An empty list is not reused, because the device may not have been ready yet.
-                    let is_fresh = |listed: &&TargetList| {
-                        !listed.targets.is_empty()
-                            && listed.listed_at_s + LIST_CACHE_S >= epoch_s(now)
-                    };
-                    let Some(listed) = device.cached_targets.as_ref().filter(is_fresh) else {
-                        self.queue_host_check(now, id, device_id, "list", None, search.timeout_s);
-                        return Eligibility::AwaitingAgent;
-                    };
-                    let name = device.port_for(target).unwrap_or(target);
-                    (contains_ignore_case(&listed.targets, name), "dynamic-list".into())
+                    self.queue_host_check(now, id, device_id, None, search.timeout_s);
+                    return Eligibility::AwaitingAgent;
                 }
             }
         };
         let alias = self.devices.get(device_id).and_then(|device| device.port_for(target));
         let alias = alias.map(|alias| format!(" (as '{alias}')")).unwrap_or_default();
-        let not = if can { "" } else { " not" };
+        let not = if is_capable { "" } else { " not" };
         let text =
             format!("{device_id} is{not} eligible to fence ({action}) {target}{alias}: {why}");
         self.log(Level::Info, text);
-        if can { Eligibility::Capable } else { Eligibility::Incapable }
+        if is_capable { Eligibility::Capable } else { Eligibility::Incapable }
     }
 
     /// Whether this node may execute an action on a target with a device. An `on_target` action
@@ -196,9 +184,7 @@ impl Engine {
     ) -> bool {
         let device = self.devices.get(device);
         let capabilities = device.and_then(|device| self.metadata.capabilities(&device.def));
-        if capabilities
-            .is_some_and(|capabilities| spawn::runs_on_target_only(&capabilities, action))
-        {
+        if capabilities.is_some_and(|capabilities| runs_on_target_only(&capabilities, action)) {
             return self.is_local(target);
         }
         allows_self_fencing || !self.is_local(target)
@@ -225,12 +211,13 @@ impl Engine {
         now: Now,
         id: SearchId,
         device: &str,
-        action: &str,
         target: Option<&str>,
         timeout_s: i64,
     ) {
-        let purpose =
-            if target.is_some() { CommandPurpose::Status(id) } else { CommandPurpose::List(id) };
+        let (purpose, action) = match target {
+            Some(_) => (CommandPurpose::Status(id), "status"),
+            None => (CommandPurpose::List(id), "list"),
+        };
         let mut command = Command::new(purpose, action, target);
         if timeout_s > 0 {
             command.timeout_s = timeout_s;
@@ -251,7 +238,7 @@ impl Engine {
         let (target, mut is_capable, mut log) = (target.unwrap_or_default(), false, None);
         if let Some(device) = self.devices.get_mut(device_id) {
             let why = match result.status {
-                Some(pcmk_types::ExecStatus::Done) => {
+                Some(ExecStatus::Done) => {
                     format!("list returned error code {}", result.exit)
                 }
                 _ => format!(
@@ -262,20 +249,16 @@ impl Engine {
             };
             if result.is_ok() {
                 let targets = targets(result.output.as_deref().unwrap_or_default());
-                device.cached_targets = Some(TargetList { targets, listed_at_s: epoch_s(now) });
-            } else if device.cached_targets.is_some() {
+                device.cache_targets(targets, epoch_s(now));
+            } else if device.has_cached_targets() {
                 let text = format!("Reusing most recent target list for {device_id} because {why}");
                 log = Some((Level::Info, text));
             } else {
-                device.list_failed = true;
+                device.fall_back_to_status();
                 let text = format!("Assuming {device_id} cannot fence {target} because {why}");
                 log = Some((Level::Warning, text));
             }
-            let name = device.port_for(&target).unwrap_or(&target);
-            is_capable = device
-                .cached_targets
-                .as_ref()
-                .is_some_and(|listed| contains_ignore_case(&listed.targets, name));
+            is_capable = device.is_cached_target(&target);
         }
         if let Some((level, text)) = log {
             self.log(level, text);
@@ -291,7 +274,7 @@ impl Engine {
         device: &str,
         result: &Verdict,
     ) {
-        let done = result.status == Some(pcmk_types::ExecStatus::Done);
+        let done = result.status == Some(ExecStatus::Done);
         let is_capable = done && STATUS_ON_OR_OFF.contains(&result.exit);
         let is_valid_status = is_capable || (done && result.exit == STATUS_UNKNOWN_TARGET);
         if !is_valid_status {
@@ -319,17 +302,18 @@ impl Engine {
 
     /// Completes a search if no device is pending.
     fn complete_search_if_ready(&mut self, now: Now, id: SearchId) {
-        let is_over = |search: &&Search| {
+        let is_complete = |search: &&Search| {
             search.awaiting_metadata.is_empty() && search.awaiting_agent.is_empty()
         };
-        if self.searches.get(&id).filter(is_over).is_none() {
+        if self.searches.get(&id).filter(is_complete).is_none() {
             return;
         }
         let Some(search) = self.searches.remove(&id) else { return };
         let usable = |id: &String| {
             let device = self.devices.get(id)?;
             let capabilities = self.metadata.capabilities(&device.def)?;
-            (!search.needs_on_support || capabilities.supports(can::ON)).then(|| id.clone())
+            (!search.needs_on_support || capabilities.supports(DeviceSupport::ON))
+                .then(|| id.clone())
         };
         let capable: VecDeque<String> = search.capable.iter().filter_map(usable).collect();
         match &search.purpose {
@@ -353,7 +337,7 @@ impl Engine {
             Some(first) => self.queue_command(now, id, &first),
             None => {
                 let reason = format!("No device configured for target '{target}'");
-                let result = Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason);
+                let result = Verdict::failed(ExecStatus::NoFenceDevice, reason);
                 self.on_command_result(now, id, &result);
             }
         }

@@ -6,10 +6,9 @@ use std::time::Duration;
 use pcmk_proto::fencer::{SERVICE, Verdict, options};
 use pcmk_types::ExecStatus;
 use sansio::Wall;
-use sansio::edge::Said;
+use sansio::edge::{ChildEvent, Said};
 
 use super::*;
-use crate::read_config::Configured;
 
 const METADATA: &str = "<!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>\
     <resource-agent><longdesc>this & that</longdesc><parameters><parameter name='nodeid'/>\
@@ -67,8 +66,8 @@ impl Bench {
         let client = Client { id: "id".into(), name: "admin".into(), privileged: true };
         self.engine.client(self.now, &client, &Message::parse(text.as_bytes()).expect("XML"));
         loop {
-            while let Some(deed) = self.engine.poll() {
-                self.perform(deed);
+            while let Some(output) = self.engine.poll() {
+                self.perform(output);
             }
             if let Some(reply) = self.reply.take() {
                 return reply;
@@ -78,8 +77,8 @@ impl Bench {
         }
     }
 
-    fn perform(&mut self, deed: Deed) {
-        match deed {
+    fn perform(&mut self, output: Deed) {
+        match output {
             Deed::Send { text, .. } => {
                 self.engine.peer(self.now, "n1", Message::parse(text.as_bytes()).expect("XML"));
             }
@@ -322,7 +321,7 @@ fn a_peers_operation_does_not_end_with_another() {
     }
     let merges = |engine: &mut Engine| {
         let is_merge =
-            |deed: &Deed| matches!(deed, Deed::Log { text, .. } if text.starts_with("Merging"));
+            |output: &Deed| matches!(output, Deed::Log { text, .. } if text.starts_with("Merging"));
         std::iter::from_fn(|| engine.poll()).filter(is_merge).count()
     };
     assert_eq!(merges(&mut bench.engine), 0);

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::integer;
 
-pub(crate) const MAX_LEVEL: i32 = 9;
+const MAX_LEVEL: i32 = 9;
 
 /// Tests whether a POSIX extended regular expression (the first argument) matches a node name.
 /// Returns `None` if the expression is invalid.
@@ -57,29 +57,42 @@ impl Level {
     pub fn read(node: NodeRef<'_>) -> Self {
         let attr = |name: &str| node.attr(name).map(str::to_owned);
         let by_attribute = || attr("target-attribute").zip(attr("target-value"));
-        let whom = attr("target")
+        let target = attr("target")
             .map(Whom::Name)
             .or_else(|| attr("target-pattern").map(Whom::Pattern))
             .or_else(|| by_attribute().map(|(name, value)| Whom::Attribute(name, value)));
         let devices = node.attr("devices").unwrap_or_default().split(',');
         let devices = devices.filter(|id| !id.is_empty()).map(str::to_owned).collect();
         let index = node.attr("index").and_then(integer).unwrap_or(0);
-        Self { whom, index, id: attr("id").filter(|id| !id.is_empty()), devices }
+        Self { whom: target, index, id: attr("id").filter(|id| !id.is_empty()), devices }
     }
 
     /// `TARGET[INDEX]`, for logs and notifications.
     pub fn label(&self) -> String {
-        let whom = self.whom.as_ref().map(Whom::key);
+        let target = self.whom.as_ref().map(Whom::key);
         let id = || format!("unknown-{}", self.id.as_deref().unwrap_or("(null)"));
-        format!("{}[{}]", whom.unwrap_or_else(id), self.index)
+        format!("{}[{}]", target.unwrap_or_else(id), self.index)
     }
+}
+
+/// Why a level cannot be added or removed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum LevelError {
+    #[error("Topology level is invalid without ID")]
+    MissingId,
+    #[error("Invalid target for topology level '{id}'")]
+    InvalidTarget { id: String },
+    #[error("Invalid level number '{index}' for topology level '{id}'")]
+    InvalidIndex { index: i32, id: String },
+    #[error("Invalid level number '{index}' for topology level {id}")]
+    InvalidIndexToRemove { index: i32, id: String },
 }
 
 /// The levels that were registered for one target specification.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TargetLevels {
-    whom: Whom,
-    pub(crate) levels: BTreeMap<i32, Vec<String>>,
+struct TargetLevels {
+    target: Whom,
+    levels: BTreeMap<i32, Vec<String>>,
 }
 
 /// All registered levels, by [`LevelTarget::key`].
@@ -91,32 +104,29 @@ pub(crate) struct Topology {
 impl Topology {
     /// Adds a level. If the target already has a level with that index, the devices are appended to
     /// it.
-    pub(crate) fn add(&mut self, level: &Level) -> Result<(), String> {
-        let Some(id) = &level.id else { return Err("Topology level is invalid without ID".into()) };
-        let Some(whom) = &level.whom else {
-            return Err(format!("Invalid target for topology level '{id}'"));
+    pub(crate) fn add(&mut self, level: &Level) -> Result<(), LevelError> {
+        let Some(id) = &level.id else { return Err(LevelError::MissingId) };
+        let Some(target) = &level.whom else {
+            return Err(LevelError::InvalidTarget { id: id.clone() });
         };
         if !(1..=MAX_LEVEL).contains(&level.index) {
-            return Err(format!(
-                "Invalid level number '{}' for topology level '{id}'",
-                level.index
-            ));
+            return Err(LevelError::InvalidIndex { index: level.index, id: id.clone() });
         }
         if level.devices.is_empty() {
             // As in Pacemaker, such a level does not exist. It would make every operation fail.
             return Ok(());
         }
-        let new = || TargetLevels { whom: whom.clone(), levels: BTreeMap::new() };
-        let entry = self.entries.entry(whom.key()).or_insert_with(new);
+        let new = || TargetLevels { target: target.clone(), levels: BTreeMap::new() };
+        let entry = self.entries.entry(target.key()).or_insert_with(new);
         entry.levels.entry(level.index).or_default().extend(level.devices.iter().cloned());
         Ok(())
     }
 
     /// Removes a level, or all levels of its target if its index is 0.
-    pub(crate) fn remove(&mut self, level: &Level) -> Result<(), String> {
+    pub(crate) fn remove(&mut self, level: &Level) -> Result<(), LevelError> {
         if !(0..=MAX_LEVEL).contains(&level.index) {
-            let id = level.id.as_deref().unwrap_or_default();
-            return Err(format!("Invalid level number '{}' for topology level {id}", level.index));
+            let id = level.id.clone().unwrap_or_default();
+            return Err(LevelError::InvalidIndexToRemove { index: level.index, id });
         }
         let Some(key) = level.whom.as_ref().map(Whom::key) else { return Ok(()) };
         if level.index == 0 {
@@ -135,7 +145,7 @@ impl Topology {
         matches: Matches,
         attributes: &BTreeMap<String, Vec<(String, String)>>,
     ) -> Option<&BTreeMap<i32, Vec<String>>> {
-        let applies = |entry: &&TargetLevels| match &entry.whom {
+        let applies = |entry: &&TargetLevels| match &entry.target {
             Whom::Name(name) => name.eq_ignore_ascii_case(target),
             Whom::Pattern(pattern) => matches(pattern, target).unwrap_or(false),
             Whom::Attribute(name, value) => {
@@ -144,7 +154,7 @@ impl Topology {
                 of_target.flat_map(|(_, pairs)| pairs).any(|(n, v)| n == name && v == value)
             }
         };
-        let rank = |entry: &&TargetLevels| match &entry.whom {
+        let rank = |entry: &&TargetLevels| match &entry.target {
             Whom::Name(name) => u8::from(name != target),
             Whom::Pattern(_) | Whom::Attribute(..) => 2,
         };
@@ -209,7 +219,9 @@ mod tests {
     #[test]
     fn what_is_no_level_is_refused() {
         let mut topology = Topology::default();
-        let add = |topology: &mut Topology, text| topology.add(&level(text)).expect_err("refused");
+        let add = |topology: &mut Topology, text| {
+            topology.add(&level(text)).expect_err("refused").to_string()
+        };
         assert_eq!(
             add(&mut topology, "target='n1' index='1'"),
             "Topology level is invalid without ID"

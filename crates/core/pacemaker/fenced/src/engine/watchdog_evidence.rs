@@ -1,33 +1,77 @@
-//! [FENCE-32] Which nodes are known to have a watchdog, and which remote nodes are connected.
+//! Tracks which nodes are known to have a watchdog, and which remote nodes are connected
+//! (FENCE-32).
+//!
+//! Each controller reports this to its fencer. The fencers share the reports in `poke` messages.
 
 use std::collections::BTreeMap;
 
 use pcmk_proto::fencer::{Message, SERVICE, Verdict, WatchdogReport};
 use sansio::{Now, mutant};
 
+use super::watchdog::Watchdog;
 use super::{Deed, Engine, Notice};
 
-/// More names than any cluster has.
-const NODES_MAX: usize = 4096;
-/// In a report: all nodes that the sender knows to have a watchdog.
-const KNOWN: &str = "st_known_watchdogs";
-/// In a poke: the remote node whose host must disconnect from it.
-const DISCONNECT: &str = "st_disconnect";
+/// Bounds the number of nodes that peers can add. No cluster has this many.
+const MAX_NODES: usize = 4096;
+/// The attribute of a poke that lists all nodes that the sender knows to have a watchdog.
+const KNOWN_ATTR: &str = "st_known_watchdogs";
+/// The attribute of a poke that names a remote node whose host must disconnect from it.
+const DISCONNECT_ATTR: &str = "st_disconnect";
 
-/// Names are in lower case.
+/// The keys of both maps are lowercase node names.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Evidence {
+pub(super) struct WatchdogEvidence {
     has_watchdog: BTreeMap<String, bool>,
-    /// The latest report of each peer that is present.
+    /// The latest report of each active peer.
     reports: BTreeMap<String, WatchdogReport>,
     /// The latest report of the local controller.
-    own: Option<WatchdogReport>,
+    local_report: Option<WatchdogReport>,
+}
+
+impl WatchdogEvidence {
+    /// [FENCE-32] Whether a node is known to have a watchdog. Self-fencing is assumed of no other
+    /// node. The configuration alone is no evidence, because a node on which sbd is not running
+    /// keeps its resources however long the cluster waits.
+    pub(super) fn is_known_to_have_watchdog(&self, node: &str) -> bool {
+        self.has_watchdog.get(&node.to_ascii_lowercase()) == Some(&true)
+            || mutant::active("FENCE-32/remove")
+    }
+
+    /// [FENCE-32] Whether a controller reports that it is connected to this remote node. Such a
+    /// node is not lost, although it is not a cluster member, and it keeps feeding its watchdog.
+    /// A controller's report also lists its own node.
+    pub(super) fn is_connected_remote(&self, node: &str) -> bool {
+        let mut reported = self.reports.values().flat_map(WatchdogReport::nodes);
+        reported.any(|(name, _)| name.eq_ignore_ascii_case(node))
+            && !mutant::active("FENCE-32/weaken")
+    }
+
+    /// Replaces a peer's report, or removes it if the peer has left.
+    pub(super) fn replace_report(
+        &mut self,
+        now: Now,
+        peer: &str,
+        report: Option<WatchdogReport>,
+        watchdog: &mut Watchdog,
+    ) {
+        // Every node in the previous report may have been connected until now. The time of loss
+        // has no effect for those that are still in the new one.
+        let previous = self.reports.remove(&peer.to_ascii_lowercase()).unwrap_or_default();
+        previous.nodes().for_each(|(node, _)| watchdog.record_loss(now, node));
+        for (node, is_armed) in report.iter().flat_map(WatchdogReport::nodes) {
+            let node = node.to_ascii_lowercase();
+            if self.has_watchdog.len() < MAX_NODES || self.has_watchdog.contains_key(&node) {
+                self.has_watchdog.insert(node, is_armed);
+            }
+        }
+        self.reports.extend(report.map(|report| (peer.to_ascii_lowercase(), report)));
+    }
 }
 
 impl Engine {
-    /// Whether each known node has a watchdog, or `None` while watchdog fencing is off.
+    /// Whether each known node has a watchdog, or `None` while watchdog fencing is disabled.
     pub fn known_watchdogs(&self) -> Option<&BTreeMap<String, bool>> {
-        (self.watchdog.timeout_ms > 0).then_some(&self.evidence.has_watchdog)
+        self.watchdog.is_enabled().then_some(&self.evidence.has_watchdog)
     }
 
     /// Adds what a peer or an earlier run of this fencer knows about nodes that are unknown here.
@@ -37,80 +81,59 @@ impl Engine {
         }
     }
 
-    pub(super) fn is_known_to_have_watchdog(&self, node: &str) -> bool {
-        self.evidence.has_watchdog.get(&node.to_ascii_lowercase()) == Some(&true)
-            || mutant::active("FENCE-32/remove")
-    }
-
-    /// Whether a controller is connected to this remote node.
-    pub(super) fn is_hosted(&self, node: &str) -> bool {
-        let mut hosted = self.evidence.reports.values().flat_map(WatchdogReport::nodes);
-        hosted.any(|(name, _)| name.eq_ignore_ascii_case(node))
-            && !mutant::active("FENCE-32/weaken")
-    }
-
-    /// A controller that sends no report exits if its node has no watchdog, so its presence counts.
+    /// [FENCE-32] Assumes that the active peers that watchdog fencing covers have a watchdog,
+    /// unless they have reported otherwise. A controller that sends no reports, such as
+    /// Pacemaker's, exits if its node has no watchdog, so the peer's presence is evidence.
     pub(super) fn presume_watchdogs(&mut self) {
-        for peer in self.peers.iter().filter(|peer| self.watchdog.covers(peer)) {
+        for peer in self.nodes.peers().iter().filter(|peer| self.watchdog.covers(peer)) {
             self.evidence.has_watchdog.entry(peer.to_ascii_lowercase()).or_insert(true);
         }
     }
 
-    pub(super) fn on_local_report(&mut self, report: WatchdogReport) {
-        if self.evidence.own.replace(report.clone()) != Some(report) {
-            self.broadcast_report();
+    /// Broadcasts the local controller's report if it has changed.
+    pub(super) fn on_local_watchdog_report(&mut self, report: WatchdogReport) {
+        if self.evidence.local_report.replace(report.clone()) != Some(report) {
+            self.broadcast_watchdog_report();
         }
     }
 
-    /// [FENCE-34] A remote node keeps feeding its watchdog while it is connected.
-    pub(super) fn request_disconnect(&mut self, node: &str) {
-        if self.is_hosted(node) {
-            let text = poke().set(DISCONNECT, node).text();
-            self.out.push(Deed::Send { to: None, text });
-        }
-    }
-
-    pub(super) fn broadcast_report(&mut self) {
-        let Some(report) = &self.evidence.own else { return };
+    pub(super) fn broadcast_watchdog_report(&mut self) {
+        let Some(report) = &self.evidence.local_report else { return };
         let mut message = poke();
         for (name, value) in report.attributes() {
             message.set(name, &value);
         }
         let armed = self.evidence.has_watchdog.iter().filter(|(_, is_armed)| **is_armed);
-        message.set(KNOWN, &Vec::from_iter(armed.map(|(node, _)| node.as_str())).join(" "));
+        message.set(KNOWN_ATTR, &Vec::from_iter(armed.map(|(node, _)| node.as_str())).join(" "));
         self.out.push(Deed::Send { to: None, text: message.text() });
     }
 
+    /// [FENCE-34] If the target is a connected remote node, asks its host to disconnect. The node
+    /// would otherwise keep feeding its watchdog.
+    pub(super) fn request_disconnect(&mut self, node: &str) {
+        if self.evidence.is_connected_remote(node) {
+            let text = poke().set(DISCONNECT_ATTR, node).text();
+            self.out.push(Deed::Send { to: None, text });
+        }
+    }
+
+    /// Handles the disconnection request or the watchdog report that a poke may carry.
     pub(super) fn on_poke(&mut self, now: Now, from: &str, poke: &Message) {
-        if let Some(node) = poke.attr(DISCONNECT) {
-            let fill = |message: &mut Message, data| message.set_of(data, "st_target", node);
-            self.notify(Notice::Disconnect, &Verdict::ok(), Some(&fill));
+        if let Some(node) = poke.attr(DISCONNECT_ATTR) {
+            let payload = |message: &mut Message, data| message.set_of(data, "st_target", node);
+            self.notify(Notice::Disconnect, &Verdict::ok(), Some(&payload));
         }
         let Some(report) = WatchdogReport::read(poke.node(poke.root())) else { return };
         let presumed = report.presumed.clone();
-        self.on_report(now, from, Some(report));
-        let room = NODES_MAX.saturating_sub(self.evidence.has_watchdog.len());
-        let known = poke.attr(KNOWN).unwrap_or_default().split_whitespace();
+        self.evidence.replace_report(now, from, Some(report), &mut self.watchdog);
+        let room = MAX_NODES.saturating_sub(self.evidence.has_watchdog.len());
+        let known = poke.attr(KNOWN_ATTR).unwrap_or_default().split_whitespace();
         let known = known.chain(presumed.iter().map(String::as_str)).take(room);
         self.restore_watchdogs(known.map(|node| (node.to_ascii_lowercase(), true)).collect());
     }
-
-    /// Replaces a peer's report. A lost peer has none.
-    pub(super) fn on_report(&mut self, now: Now, from: &str, report: Option<WatchdogReport>) {
-        let Evidence { has_watchdog, reports, .. } = &mut self.evidence;
-        let previous = reports.remove(&from.to_ascii_lowercase()).unwrap_or_default();
-        previous.nodes().for_each(|(node, _)| self.watchdog.lost(now, node));
-        for (node, is_armed) in report.iter().flat_map(WatchdogReport::nodes) {
-            let node = node.to_ascii_lowercase();
-            if has_watchdog.len() < NODES_MAX || has_watchdog.contains_key(&node) {
-                has_watchdog.insert(node, is_armed);
-            }
-        }
-        reports.extend(report.map(|report| (from.to_ascii_lowercase(), report)));
-    }
 }
 
-/// Other versions ignore a poke, whatever its attributes.
+/// Pacemaker's fencer ignores a poke whatever its attributes are, so it can carry extensions.
 fn poke() -> Message {
     let mut message = Message::new("stonith_command");
     message.set("t", SERVICE).set("st_op", "poke");

@@ -10,19 +10,23 @@
 //! devices can execute a command, a failure moves it to the next one. An unfencing also continues
 //! after a success, until every required device has executed it.
 
+mod result;
+
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use agents::fence::{self, agent_input, effective_action};
 use agents::standard::output_of;
 use pcmk_proto::fencer::Verdict;
+use pcmk_types::ExecStatus;
 use sansio::edge::{ChildEvent, Level};
 use sansio::{Mono, Now, mutant};
 
 use super::device::{Delay, WATCHDOG, is_fencing, is_watchdog_agent};
 use super::replies::Requester;
 use super::search::SearchId;
-use super::{ChildPurpose, Deed, Engine, Timer, duration_s, pluralize, targeting};
+use super::spawn::ChildPurpose;
+use super::{Deed, Engine, Timer, duration_s, targeting};
 
 /// The timeout of a command whose request specifies none.
 const DEFAULT_TIMEOUT_S: i64 = 60;
@@ -35,7 +39,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Identifies a command. IDs increase in the order in which commands are created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct CommandId(pub(super) u64);
+pub(crate) struct CommandId(u64);
 
 /// Why a command is executed, which determines where its result goes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +54,7 @@ pub(super) enum CommandPurpose {
 
 /// The execution of a command on one device, including its retries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Run {
+struct Run {
     started: Mono,
     /// The number of times that the agent has exited.
     attempts: i64,
@@ -58,26 +62,10 @@ pub(super) struct Run {
     newest_covered: CommandId,
 }
 
-impl Run {
-    /// [FENCE-29] Whether this run's success also counts for the identical command `id`.
-    ///
-    /// It does if that command arrived before the agent started. A later command is covered only
-    /// while the run's own operation is pending, as for merged operations (FENCE-7). The leftover
-    /// agent of a failed operation may have switched the device long before the request, and the
-    /// target may be running again. An unfencing with further devices is never covered, because one
-    /// of them may be required (FENCE-2).
-    fn covers(self, id: CommandId, command: &Command, is_pending: bool) -> bool {
-        let is_mutated = mutant::active("FENCE-29/remove")
-            || (mutant::active("FENCE-29/weaken") && command.action != "on");
-        let may_need_more = command.action == "on" && !command.other_devices.is_empty();
-        ((id <= self.newest_covered || is_pending) && !may_need_more) || is_mutated
-    }
-}
-
 /// An action, such as `reboot` or `monitor`, that is waiting for a local device or running on it.
 #[derive(Clone, Debug)]
 pub(super) struct Command {
-    pub(super) purpose: CommandPurpose,
+    purpose: CommandPurpose,
     pub(super) action: String,
     pub(super) target: Option<String>,
     /// The device that executes it, or `None` while the search for devices is pending.
@@ -89,9 +77,9 @@ pub(super) struct Command {
     /// The delay that the request specifies. A negative value also disables the device's delays.
     pub(super) delay_s: i64,
     /// Whether its delay timer is running.
-    pub(super) is_delayed: bool,
+    is_delayed: bool,
     /// `None` while it is queued.
-    pub(super) run: Option<Run>,
+    run: Option<Run>,
     /// The process ID of the agent that ran last, which links the result to its logged output.
     pid: Option<u32>,
 }
@@ -146,6 +134,7 @@ impl Engine {
     pub(super) fn queue_command(&mut self, now: Now, id: CommandId, device_id: &str) {
         let Some(device) = self.devices.get_mut(device_id) else { return };
         let Some(command) = self.commands.get_mut(&id) else { return };
+        debug_assert!(command.run.is_none(), "a command runs on one device at a time");
         device.queue.push_back(id);
         command.device = Some(device_id.to_owned());
         (command.run, command.is_delayed, command.pid) = (None, false, None);
@@ -226,6 +215,7 @@ impl Engine {
             let next = self.devices.get_mut(device_id).and_then(|device| device.queue.remove(at));
             let Some(id) = next else { return };
             if let Some(command) = self.commands.get_mut(&id) {
+                debug_assert!(command.run.is_none(), "a running command is in no queue");
                 command.run = Some(Run {
                     started: now.mono,
                     attempts: 0,
@@ -240,6 +230,10 @@ impl Engine {
     /// the watchdog device itself.
     fn start_attempt(&mut self, now: Now, id: CommandId) {
         let Some(command) = self.commands.get(&id) else { return };
+        debug_assert!(
+            command.run.is_some() && !command.is_delayed,
+            "an agent starts only in a slot of its device, and after its delay"
+        );
         let Some(device_id) = command.device.clone() else { return };
         let Some(device) = self.devices.get(&device_id) else { return };
         let Some(capabilities) = self.metadata.capabilities(&device.def) else { return };
@@ -267,7 +261,7 @@ impl Engine {
         let capabilities = capabilities.for_feature_set(self.feature_set);
         let needs_node_id = capabilities.takes_node_id && device.param("nodeid").is_none();
         let node_id = command.target.as_deref().filter(|_| needs_node_id);
-        let node_id = node_id.and_then(|target| self.node_id_of(target));
+        let node_id = node_id.and_then(|target| self.nodes.id_of(target));
         let input =
             agent_input(&device.def, &capabilities, &action, command.target.as_deref(), node_id);
         let timeout_s =
@@ -287,11 +281,6 @@ impl Engine {
         }
         let remaining_ms = u64::try_from(remaining).unwrap_or(u64::MAX).max(1);
         self.spawn(ChildPurpose::Command(id), &agent, input.lines, input.secrets, remaining_ms);
-    }
-
-    fn node_id_of(&self, target: &str) -> Option<u32> {
-        let mut nodes = self.peer_names.iter().chain(&self.nodes.names);
-        nodes.find(|(_, name)| name.eq_ignore_ascii_case(target)).map(|(node_id, _)| *node_id)
     }
 
     /// [FENCE-4] Executes a command of the watchdog device, which can fence only the local node.
@@ -321,7 +310,7 @@ impl Engine {
         }
         let reason =
             format!("Device '{WATCHDOG}' can fence only the local node, if it has a watchdog");
-        self.on_command_result(now, id, &Verdict::failed(pcmk_types::ExecStatus::Error, reason));
+        self.on_command_result(now, id, &Verdict::failed(ExecStatus::Error, reason));
     }
 
     /// Handles the exit of a command's agent. A failure other than a timeout is retried if the
@@ -348,18 +337,16 @@ impl Engine {
             program = fence::program(&device.def.agent);
         }
         let mut result = Verdict::of_agent(&program, timeout_s, event);
-        if super::device::is_fencing(&command.action) {
+        if is_fencing(&command.action) {
             result.shorten_output();
         }
-        self.log_agent_output(
-            program.rsplit('/').next().unwrap_or_default(),
-            event,
-            !result.is_ok(),
-        );
+        let agent = program.rsplit('/').next().unwrap_or_default();
+        self.log_agent_output(agent, event, !result.is_ok());
         let has_time_left = now.mono.since(run.started) * 10 < duration_s(timeout_s) * 7;
-        let timed_out = result.status == Some(pcmk_types::ExecStatus::Timeout);
+        let timed_out = result.status == Some(ExecStatus::Timeout);
+        // The program is unknown, and there is no retry, if the device was removed or given a new
+        // agent while this one ran.
         if !result.is_ok() && !program.is_empty() {
-            let agent = program.rsplit('/').next().unwrap_or_default();
             if run.attempts >= max_attempts {
                 let text = format!(
                     "Attempted to execute agent {agent} ({action}) the maximum number of times \
@@ -375,6 +362,7 @@ impl Engine {
         self.on_command_result(now, id, &result);
     }
 
+    /// Starts the next attempt of a command after the pause that follows a failure.
     pub(super) fn retry_command(&mut self, now: Now, id: CommandId) {
         let Some(command) = self.commands.get(&id) else { return };
         match command.device.as_ref().and_then(|device| self.devices.get(device)) {
@@ -386,183 +374,10 @@ impl Engine {
             Some(_) => self.start_attempt(now, id),
         }
     }
-
-    /// Handles the result of a command on its current device: passes it to the search, continues
-    /// with the next device, or replies to the requester.
-    pub(super) fn on_command_result(&mut self, now: Now, id: CommandId, result: &Verdict) {
-        let Some(mut command) = self.commands.remove(&id) else { return };
-        let run = command.run.take();
-        self.timers.disarm(&Timer::Delay(id));
-        let device_id = command.device.clone().unwrap_or_default();
-        let verifies_device = matches!(&*command.action, "list" | "monitor" | "status");
-        if let Some(device) = self.devices.get_mut(&device_id) {
-            device.verified |= result.is_ok() && verifies_device;
-        }
-        match command.purpose.clone() {
-            CommandPurpose::List(search) => {
-                let others =
-                    if result.is_ok() { self.take_queued_lists(&device_id) } else { Vec::new() };
-                for search in std::iter::once(search).chain(others) {
-                    self.on_list_result(now, search, &device_id, result);
-                }
-            }
-            CommandPurpose::Status(search) => {
-                self.on_status_result(now, search, &device_id, result)
-            }
-            CommandPurpose::Request(requester) => {
-                match self.next_device(&mut command, &device_id, result) {
-                    Some(next) => {
-                        self.log_result(&command, result, Some(&next), false);
-                        self.commands.insert(id, command);
-                        self.queue_command(now, id, &next);
-                    }
-                    None => {
-                        self.log_result(&command, result, None, false);
-                        self.reply_to_command(&requester, &command, result, false);
-                        if let Some(run) = run.filter(|_| result.is_ok()) {
-                            self.complete_duplicates(now, &command, run, &requester, result);
-                        }
-                    }
-                }
-            }
-        }
-        self.start_ready_commands(now, &device_id);
-    }
-
-    /// Removes the `list` commands that are queued on a device, and returns their searches. They
-    /// share the list that the device has just returned.
-    fn take_queued_lists(&mut self, device: &str) -> Vec<SearchId> {
-        let Some(device) = self.devices.get_mut(device) else { return Vec::new() };
-        let mut searches = Vec::new();
-        device.queue.retain(|id| match self.commands.get(id).map(|command| &command.purpose) {
-            Some(CommandPurpose::List(search)) => {
-                searches.push(*search);
-                self.commands.remove(id);
-                self.timers.disarm(&Timer::Delay(*id));
-                false
-            }
-            _ => true,
-        });
-        searches
-    }
-
-    /// [FENCE-2] Selects the device on which a command continues, or `None` if it is complete.
-    ///
-    /// After a success that is the next required device, because a node is unfenced only when every
-    /// required device has restored its access. After a failure it is the next capable device. The
-    /// failure of a required device is final, because no other device can replace it.
-    fn next_device(&self, command: &mut Command, device: &str, result: &Verdict) -> Option<String> {
-        let is_required = |id: &str| {
-            let device = self.devices.get(id)?;
-            let capabilities = self.metadata.capabilities(&device.def)?;
-            Some(device.is_required(&capabilities, &command.action))
-        };
-        if result.is_ok() {
-            if mutant::active("FENCE-2/remove") {
-                return None;
-            }
-            let at = command.other_devices.iter().position(|id| is_required(id) == Some(true))?;
-            return command.other_devices.drain(..=at).next_back();
-        }
-        if is_required(device) == Some(true) && !mutant::active("FENCE-2/weaken") {
-            return None;
-        }
-        let is_registered = |id: &String| self.devices.contains_key(id);
-        let next = command.other_devices.pop_front()?;
-        is_registered(&next).then_some(next)
-    }
-
-    /// Completes the identical commands of other clients that a successful run covers (FENCE-29).
-    fn complete_duplicates(
-        &mut self,
-        now: Now,
-        done: &Command,
-        run: Run,
-        requester: &Requester,
-        result: &Verdict,
-    ) {
-        let is_duplicate = |command: &Command| {
-            let CommandPurpose::Request(other) = &command.purpose else { return false };
-            let same = |a: &Option<String>, b: &Option<String>| match (a, b) {
-                (Some(a), Some(b)) => a.eq_ignore_ascii_case(b),
-                (a, b) => a == b,
-            };
-            !other.client_id.eq_ignore_ascii_case(&requester.client_id)
-                && command.action == done.action
-                && same(&command.target, &done.target)
-                && command.device == done.device
-        };
-        let operation = requester.operation_id.as_deref().and_then(|id| self.operations.get(id));
-        let is_pending = operation.is_some_and(|operation| !operation.state.is_complete());
-        let duplicates = self
-            .commands
-            .iter()
-            .filter(|(id, command)| is_duplicate(command) && run.covers(**id, command, is_pending));
-        for id in duplicates.map(|(id, _)| *id).collect::<Vec<_>>() {
-            let Some(command) = self.commands.remove(&id) else { continue };
-            let CommandPurpose::Request(other) = &command.purpose else { continue };
-            let text = format!(
-                "Merging fencing action '{}'{} originating from client {} with identical fencing \
-                 request from client {}",
-                command.action,
-                targeting(command.target.as_deref()),
-                other.label(),
-                requester.label()
-            );
-            self.log(Level::Notice, text);
-            self.timers.disarm(&Timer::Delay(id));
-            if let Some(device) = self.devices.get_mut(done.device.as_deref().unwrap_or_default()) {
-                device.queue.retain(|waiting| *waiting != id);
-            }
-            self.log_result(&command, result, None, true);
-            self.reply_to_command(other, &command, result, true);
-        }
-        if let Some(device) = &done.device {
-            self.start_ready_commands(now, &device.clone());
-        }
-    }
-
-    fn log_result(
-        &mut self,
-        command: &Command,
-        result: &Verdict,
-        next: Option<&str>,
-        merged: bool,
-    ) {
-        let has_target = command.target.is_some();
-        let level = match (result.is_ok(), has_target) {
-            (true, false) => Level::Debug,
-            (true, true) | (false, false) => Level::Notice,
-            (false, true) => Level::Error,
-        };
-        let using = command.device.as_ref().map(|device| format!(" using {device}"));
-        let outcome = match result.status {
-            Some(pcmk_types::ExecStatus::Done) => format!("returned {}", result.exit),
-            _ => format!("could not be executed: {}", result.status_text()),
-        };
-        let reason = result.reason.as_ref().map(|reason| format!(" ({reason})"));
-        let next = next.filter(|_| !result.is_ok()).map(|next| format!(", retrying with {next}"));
-        let remaining = command.other_devices.len();
-        let remaining =
-            (remaining > 0).then(|| format!(" ({} remaining)", pluralize(remaining, "device")));
-        let text = format!(
-            "Operation '{}'{}{}{} {outcome}{}{}{} | {}{}",
-            command.action,
-            command.pid.map(|pid| format!(" [{pid}]")).unwrap_or_default(),
-            targeting(command.target.as_deref()),
-            using.unwrap_or_default(),
-            reason.unwrap_or_default(),
-            next.unwrap_or_default(),
-            remaining.unwrap_or_default(),
-            if merged { "merged " } else { "" },
-            command.requester_text()
-        );
-        self.log(level, text);
-    }
 }
 
 /// The result of a command whose device was removed before the command could run.
 pub(super) fn device_removed() -> Verdict {
     let reason = "Device was removed before action could be executed";
-    Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason)
+    Verdict::failed(ExecStatus::NoFenceDevice, reason)
 }

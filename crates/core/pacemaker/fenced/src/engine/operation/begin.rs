@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::{Message, SERVICE, Verdict, options};
+use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level;
 
-use super::{Operation, Phase, Progress, State};
+use super::{DEFAULT_TIMEOUT_S, Operation, Progress, State};
 use crate::engine::replies::Requester;
+use crate::engine::requests::RequestKind;
 use crate::engine::{Deed, Engine, Timer, duration_s, epoch_s, targeting, with_margin};
 
 /// A merged operation waits for this many timeouts of the operation that it was merged with.
@@ -41,7 +43,7 @@ impl Engine {
             operation.requester.options &= !options::NUMBER;
             operation.target = operation.target.map(|target| self.resolve_target(&target, true));
         }
-        operation.progress.expected_replies.clone_from(&self.peers);
+        operation.progress.expected_replies.clone_from(self.nodes.peers());
         self.operations.insert(Arc::clone(&id), operation);
         // [FENCE-21] A peer's operation is never merged here. The peer has sent a query, so it
         // executes the operation whatever this node knows.
@@ -68,26 +70,23 @@ impl Engine {
     /// - the target has rejoined, because the other's success may concern an earlier boot;
     /// - the other's originator is the target, has left, or is overdue, because its result may
     ///   never arrive.
-    fn merge_if_duplicate(&mut self, now: Now, id: &Arc<str>) -> bool {
+    pub(super) fn merge_if_duplicate(&mut self, now: Now, id: &Arc<str>) -> bool {
         let Some(new) = self.operations.get(id) else { return false };
         let is_original = |other: &&Operation| {
-            let same_target = match (&new.target, &other.target) {
-                (Some(a), Some(b)) => a.eq_ignore_ascii_case(b),
-                _ => false,
-            };
+            let same_target = new.target.as_deref().is_some_and(|target| other.has_target(target));
             let total_s = match other.total_timeout_s {
                 0 => MERGE_TIMEOUT_FACTOR * with_margin(other.timeout_s),
                 total_s => total_s,
             };
             let in_time = epoch_s(now) <= other.created_s.saturating_add(total_s);
             other.id != new.id
-                && matches!(other.state, State::Querying | State::Executing)
+                && other.state.is_active()
                 && same_target
                 && !other.has_target_returned
                 && other.action == new.action
                 && other.requester.client_name != new.requester.client_name
                 && !other.target_name().eq_ignore_ascii_case(&other.originator)
-                && self.is_there(&other.originator)
+                && self.nodes.is_peer(&other.originator)
                 && in_time
         };
         let Some(other) =
@@ -129,11 +128,12 @@ impl Engine {
         requester: Requester,
         request: &Message,
     ) -> Result<Arc<str>, Verdict> {
+        debug_assert!(!self.config.awaits_topology(), "[FENCE-25] the topology must be known");
         let node = request.with("st_target").ok_or_else(Verdict::incomplete)?;
         if node.attr("st_device_action").is_none() {
             return Err(Verdict::incomplete());
         }
-        let relayed = requester.op.as_deref() == Some("st_relay");
+        let relayed = RequestKind::of(&requester) == Some(RequestKind::Relay);
         let relay = requester.operation_id.clone().filter(|_| relayed);
         let id =
             self.record_operation(now, requester, node, false).ok_or_else(Verdict::incomplete)?;
@@ -142,7 +142,7 @@ impl Engine {
         if let Some(operation) = self.operations.get_mut(&id) {
             operation.is_coordinated_here = true;
             operation.relay_id = relay;
-            operation.timeout_s = if timeout_s > 0 { timeout_s.into() } else { super::TIMEOUT_S };
+            operation.timeout_s = if timeout_s > 0 { timeout_s.into() } else { DEFAULT_TIMEOUT_S };
             operation.delay_s = delay_s.into();
             if relayed {
                 operation.requester.client_name = Some(format!("pacemaker-fenced.{pid}"));
@@ -156,7 +156,7 @@ impl Engine {
     /// Starts the timer after which a merged operation is executed separately, because the other
     /// operation's originator may never report a result. Does nothing if the operation is not
     /// merged.
-    fn limit_wait_for_original(&mut self, now: Now, id: &Arc<str>) {
+    pub(super) fn limit_wait_for_original(&mut self, now: Now, id: &Arc<str>) {
         let is_merged = |operation: &&Operation| operation.state == State::Duplicate;
         let Some(operation) = self.operations.get(id).filter(is_merged) else { return };
         let timeout =
@@ -167,19 +167,19 @@ impl Engine {
     /// Executes a merged operation separately, because the other one will have no usable result.
     pub(super) fn execute_separately(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get_mut(id) else { return };
+        debug_assert!(!operation.state.is_complete(), "a completed operation never restarts");
         operation.state = State::Querying;
         operation.total_timeout_s = 0;
         operation.progress =
-            Progress { expected_replies: self.peers.clone(), ..Progress::default() };
+            Progress { expected_replies: self.nodes.peers().clone(), ..Progress::default() };
         self.send_query(now, id);
     }
 
     /// Selects the first topology level, and broadcasts the query for capable devices. A merged
     /// operation sends no query.
-    pub(super) fn send_query(&mut self, now: Now, id: &Arc<str>) {
+    fn send_query(&mut self, now: Now, id: &Arc<str>) {
         if !self.select_first_level(id) {
-            let result =
-                Verdict::failed(pcmk_types::ExecStatus::Error, "All topology levels failed");
+            let result = Verdict::failed(ExecStatus::Error, "All topology levels failed");
             return self.fail(now, id, result);
         }
         let Some(operation) = self.operations.get(id) else { return };
@@ -208,127 +208,5 @@ impl Engine {
         self.log(Level::Notice, text);
         self.out.push(Deed::Send { to: None, text: query.text() });
         self.timers.arm(Timer::Query(Arc::clone(id)), now.mono + duration_s(timeout_s));
-    }
-
-    /// Selects the first topology level if the target has a topology. Returns false if it has one,
-    /// but no level can be selected.
-    fn select_first_level(&mut self, id: &Arc<str>) -> bool {
-        self.has_levels(id).is_none_or(|()| self.next_level(id))
-    }
-
-    fn has_levels(&self, id: &Arc<str>) -> Option<()> {
-        let target = self.operations.get(id)?.target.clone()?;
-        self.topology.levels_for(&target, self.settings.matches, &self.nodes.attributes).map(|_| ())
-    }
-
-    /// Selects the target's next topology level. Returns false if none is left.
-    pub(super) fn next_level(&mut self, id: &Arc<str>) -> bool {
-        self.undo_remap(id);
-        let Some(operation) = self.operations.get(id) else { return false };
-        let Some(target) = operation.target.clone() else { return false };
-        let levels =
-            self.topology.levels_for(&target, self.settings.matches, &self.nodes.attributes);
-        let current = operation.progress.level;
-        let next = levels.and_then(|levels| levels.range(current + 1..).next());
-        let next = next.map(|(level, devices)| (*level, devices.clone()));
-        let Some(operation) = self.operations.get_mut(id) else { return false };
-        operation.requester.options |= options::TOPOLOGY;
-        let Some((level, devices)) = next else {
-            let (target, client) =
-                (operation.target_name().to_owned(), operation.requester.label().to_owned());
-            let text = format!("All fencing options targeting {target} for client {client} failed");
-            self.log(Level::Info, text);
-            return false;
-        };
-        if operation.progress.last_delegate.is_some() && operation.delay_s > 0 {
-            // The requested delay applies once, to the first level that is executed.
-            operation.delay_s = 0;
-        }
-        let has_several_devices = devices.len() > 1;
-        let progress = &mut operation.progress;
-        (progress.level, progress.devices, progress.device_index) = (level, devices, 0);
-        if has_several_devices && operation.action == "reboot" {
-            operation.progress.phase = Phase::Off;
-            let text = format!("Remapping multiple-device reboot targeting {target} to 'off'");
-            self.log(Level::Info, text);
-        }
-        true
-    }
-
-    /// Turns an operation that was remapped to `off` and `on` back into a reboot.
-    pub(super) fn undo_remap(&mut self, id: &Arc<str>) {
-        let Some(operation) = self.operations.get_mut(id) else { return };
-        if std::mem::take(&mut operation.progress.phase) != Phase::Requested {
-            let (target, client) = (operation.target_name(), operation.requester.label());
-            let text = format!("Undoing remap of reboot targeting {target} for {client}");
-            self.log(Level::Info, text);
-        }
-    }
-
-    /// Handles the loss of a peer's fencer, in each role that the peer may have had.
-    pub(in crate::engine) fn on_peer_lost(&mut self, now: Now, name: &str) {
-        let is_orphan = |operation: &&Operation| {
-            !operation.is_coordinated_here
-                && matches!(operation.state, State::Querying | State::Executing)
-                && operation.originator.eq_ignore_ascii_case(name)
-                // If the originator is the target, its delegate broadcasts the result.
-                && !operation.target_name().eq_ignore_ascii_case(name)
-        };
-        let is_handed = |operation: &&Operation| {
-            !operation.state.is_complete()
-                && operation
-                    .relayed_to
-                    .as_deref()
-                    .is_some_and(|peer| peer.eq_ignore_ascii_case(name))
-        };
-        let handed: Vec<Arc<str>> =
-            self.operations.values().filter(is_handed).map(|o| Arc::clone(&o.id)).collect();
-        for id in handed {
-            let reason = format!("{name} left the cluster while handling the forwarded request");
-            self.fail(now, &id, Verdict::failed(pcmk_types::ExecStatus::Error, reason));
-        }
-        let is_asked = |operation: &&Operation| {
-            let by = operation.progress.awaited_delegate.as_deref();
-            operation.is_coordinated_here
-                && operation.state == State::Executing
-                && by.is_some_and(|peer| peer.eq_ignore_ascii_case(name))
-        };
-        let asked: Vec<Arc<str>> =
-            self.operations.values().filter(is_asked).map(|o| Arc::clone(&o.id)).collect();
-        for id in asked {
-            self.on_delegate_lost(now, &id, name);
-        }
-        let orphans: Vec<Arc<str>> =
-            self.operations.values().filter(is_orphan).map(|o| Arc::clone(&o.id)).collect();
-        for id in orphans {
-            let Some(orphan) = self.operations.get_mut(&id) else { continue };
-            orphan.state = State::Failed;
-            orphan.completed_at = (epoch_s(now), now.wall.0.rem_euclid(1_000_000_000));
-            let text = format!(
-                "Failing action '{}'{} originating from client {}@{name}: Originator is dead | id={}",
-                orphan.action,
-                targeting(orphan.target.as_deref()),
-                orphan.requester.label(),
-                orphan.short_id()
-            );
-            let duplicates = std::mem::take(&mut orphan.duplicates);
-            self.log(Level::Notice, text);
-            for id in duplicates {
-                self.timers.disarm(&Timer::Total(Arc::clone(&id)));
-                let Some(operation) = self.operations.get_mut(&id) else { continue };
-                if operation.state != State::Duplicate {
-                    continue;
-                }
-                (operation.state, operation.total_timeout_s) = (State::Querying, 0);
-                if !operation.is_coordinated_here {
-                    continue;
-                }
-                if self.merge_if_duplicate(now, &id) {
-                    self.limit_wait_for_original(now, &id);
-                } else {
-                    self.execute_separately(now, &id);
-                }
-            }
-        }
     }
 }

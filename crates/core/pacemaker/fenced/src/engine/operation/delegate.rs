@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use agents::fence::can;
+use agents::fence::DeviceSupport;
 use pcmk_proto::fencer::{Message, SERVICE, Verdict};
+use pcmk_types::ExecStatus;
 use sansio::Now;
 use sansio::edge::Level;
 
-use super::{Operation, Phase, State};
+use super::{CapablePeer, Operation, Phase, State};
 use crate::engine::device::WATCHDOG;
 use crate::engine::{Deed, Engine, Timer, duration_s, with_margin};
 
@@ -26,7 +27,7 @@ impl Operation {
     /// The index of the first capable peer in `candidates` that can execute the next action.
     fn find_delegate(&self, candidates: Candidates) -> Option<usize> {
         let device = self.progress.current_device();
-        let is_suitable = |peer: &super::CapablePeer| {
+        let is_suitable = |peer: &CapablePeer| {
             let is_target = peer.name.eq_ignore_ascii_case(self.target_name());
             if is_target != (candidates == Candidates::Target) {
                 return false;
@@ -89,6 +90,7 @@ impl Engine {
         else {
             return;
         };
+        debug_assert!(operation.state.is_active(), "only an active operation is executed");
         let index_of =
             |name: &str| operation.progress.capable_peers.iter().position(|peer| peer.name == name);
         let preferred = preferred.filter(|_| !operation.has_topology()).and_then(index_of);
@@ -96,8 +98,17 @@ impl Engine {
             return self.on_no_delegate(now, id);
         };
         self.start_total_timer(now, id, Some(chosen));
+        self.send_fence_request(now, id, chosen);
+    }
+
+    /// Sends the request for the next action to the capable peer with the index `chosen`.
+    fn send_fence_request(&mut self, now: Now, id: &Arc<str>, chosen: usize) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         let device = operation.progress.current_device().map(str::to_owned);
+        debug_assert!(
+            device.is_some() || !operation.has_topology(),
+            "[FENCE-3] without a named device, the delegate would stop after any one of them"
+        );
         let phase = operation.progress.phase.index();
         let Some(peer) = operation.progress.capable_peers.get_mut(chosen) else { return };
         if let Some(offer) = device.as_ref().and_then(|device| peer.offers.get_mut(device)) {
@@ -108,6 +119,10 @@ impl Engine {
         operation.state = State::Executing;
         let Some(operation) = self.operations.get(id) else { return };
         let Some(peer) = operation.progress.capable_peers.get(chosen) else { return };
+        debug_assert!(
+            operation.progress.phase != Phase::On || !operation.has_target(&peer.name),
+            "a target that is off cannot switch itself on"
+        );
         let device = device.as_deref();
         let (timeout_s, reply_timeout_s) = match device {
             Some(_) => (
@@ -152,12 +167,8 @@ impl Engine {
         if self.timers.is_armed(&timer) {
             return;
         }
-        let capable_peers =
-            self.operations.get(id).map(|operation| &operation.progress.capable_peers);
-        let peer = capable_peers
-            .zip(chosen)
-            .and_then(|(capable_peers, at)| capable_peers.get(at))
-            .cloned();
+        let peers = self.operations.get(id).map(|operation| &operation.progress.capable_peers);
+        let peer = peers.zip(chosen).and_then(|(peers, index)| peers.get(index)).cloned();
         let total_s = with_margin(self.calculate_total_timeout_s(id, peer.as_ref()));
         let Some(operation) = self.operations.get_mut(id) else { return };
         operation.total_timeout_s = total_s;
@@ -186,7 +197,7 @@ impl Engine {
             operation.progress.capable_peers.iter().filter_map(|peer| peer.offers.get(device));
         let why = if reboot_action == Some("off") {
             "the device is configured to stay off (pcmk_reboot_action='off')"
-        } else if offers.into_iter().any(|offer| offer.support & can::ON != 0) {
+        } else if offers.into_iter().any(|offer| offer.support.contains(DeviceSupport::ON)) {
             return false;
         } else {
             "the agent doesn't support 'on'"
@@ -232,7 +243,7 @@ impl Engine {
             // The attempts took longer than the request's timeout. Pacemaker reports that as a
             // timeout, and scripts test for its exit status.
             let reason = "All nodes failed, or are unable, to fence target";
-            Verdict::failed(pcmk_types::ExecStatus::Timeout, reason)
+            Verdict::failed(ExecStatus::Timeout, reason)
         } else if tried {
             operation.result.clone()
         } else {

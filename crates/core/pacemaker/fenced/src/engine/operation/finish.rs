@@ -4,238 +4,17 @@
 use std::sync::Arc;
 
 use pcmk_proto::fencer::{AGE, Message, Verdict};
+use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
-use super::{Operation, Phase, State};
-use crate::engine::device::Device;
+use super::{Operation, Phase, Progress, State};
+use crate::engine::device::{Device, runs_on_target_only};
 use crate::engine::replies::{Notice, Requester};
-use crate::engine::spawn::runs_on_target_only;
-use crate::engine::{Deed, Engine, Timer, epoch_s, targeting};
-
-impl Operation {
-    /// [FENCE-9] Whether an action's result from this peer is accepted. The peer must have been
-    /// asked to execute an action. A late success counts, because the target was fenced. A failure
-    /// counts only from the latest delegate, because it would otherwise abandon another peer's
-    /// attempt.
-    fn accepts_result_from(&self, from: &str, is_success: bool) -> bool {
-        let is_sender = |name: &str| name.eq_ignore_ascii_case(from);
-        let asked =
-            self.progress.capable_peers.iter().any(|peer| peer.tried && is_sender(&peer.name));
-        asked && (is_success || self.progress.last_delegate.as_deref().is_some_and(is_sender))
-    }
-}
-
-/// [FENCE-9] Whether a peer may report an operation's final result. The DC recovers the target's
-/// resources after a reported success, so only a node that knows the result may report it.
-///
-/// The originator may, and so may the peer to which this node relayed the request. If the
-/// originator is also the target, any other peer may, because only the originator knows its
-/// delegate. The target cannot report that it was fenced, because sending the report proves that it
-/// is running.
-fn may_report_final_result(
-    from: &str,
-    known: Option<&Operation>,
-    result: &Verdict,
-    message: &Message,
-) -> bool {
-    let attr = |name: &str| message.with(name).and_then(|node| node.attr(name));
-    let is_sender = |name: Option<&str>| name.is_some_and(|name| name.eq_ignore_ascii_case(from));
-    if mutant::active("FENCE-9/remove") {
-        return true;
-    }
-    let (origin, target, action) = match known {
-        Some(operation) if is_sender(operation.relayed_to.as_deref()) => return true,
-        Some(operation) => {
-            (Some(&*operation.originator), operation.target.as_deref(), Some(&*operation.action))
-        }
-        None => (attr("st_origin"), attr("st_target"), attr("st_device_action")),
-    };
-    if mutant::active("FENCE-9/weaken") && attr("st_origin").is_some() {
-        // The mutant trusts the originator that the message states.
-        return true;
-    }
-    if is_sender(target) && result.is_ok() && action.is_none_or(|action| action != "on") {
-        return false;
-    }
-    let is_self_requested =
-        || origin.zip(target).is_some_and(|(origin, target)| origin.eq_ignore_ascii_case(target));
-    is_sender(origin) || is_self_requested()
-}
+use crate::engine::{Deed, Engine, Timer, targeting, timestamp};
 
 impl Engine {
-    /// Dispatches a peer's reply to a query or to a fencing request, or its broadcast of a final
-    /// result.
-    pub(in crate::engine) fn on_peer_reply(&mut self, now: Now, from: &str, message: &Message) {
-        match message.attr("st_op") {
-            Some("st_query") => self.on_query_reply(now, from, message),
-            Some("st_notify" | "st_fence") => self.on_fencing_reply(now, from, message),
-            op => {
-                let op = op.unwrap_or("untyped");
-                self.log(Level::Error, format!("Ignoring unknown {op} reply from peer {from}"));
-            }
-        }
-    }
-
-    /// Passes a final result on, and accepts an action's result only if this node is waiting for
-    /// that peer and device.
-    fn on_fencing_reply(&mut self, now: Now, from: &str, message: &Message) {
-        let id = message.with("st_remote_op").and_then(|node| node.attr("st_remote_op"));
-        let node = message.with("rc-code").or_else(|| message.with("st_rc"));
-        let Some((id, node)) = id.zip(node) else {
-            return self
-                .log(Level::Error, format!("Ignoring incomplete fencing result from {from}"));
-        };
-        let result = Verdict::read(node);
-        if message.attr("subt") == Some("broadcast") {
-            return self.on_final_result(now, from, id, result, message);
-        }
-        let device = message.attr("st_device_id");
-        let Some(operation) = self.operations.get(id) else {
-            let text = format!("Received peer result of unknown or expired operation {id}");
-            return self.log(Level::Info, text);
-        };
-        if !operation.is_coordinated_here || operation.state != State::Executing {
-            let text = format!(
-                "Ignoring result from {from} for operation {id}: this node is not executing it"
-            );
-            return self.log(Level::Notice, text);
-        }
-        if !operation.accepts_result_from(from, result.is_ok()) {
-            let text = format!(
-                "Ignoring result from {from} for operation {id} ({}): the action was not requested \
-                 from that node, or has since been requested from another",
-                result.status_text()
-            );
-            return self.log(Level::Warning, text);
-        }
-        let expected = operation.progress.requested_device.as_deref();
-        if expected.is_some_and(|expected| {
-            device.is_none_or(|device| !expected.eq_ignore_ascii_case(device))
-        }) {
-            let text = format!(
-                "Received outdated reply for device {} (instead of {}) to fence ({}) {}. Operation \
-                 already timed out at peer level.",
-                device.unwrap_or("(none)"),
-                expected.unwrap_or_default(),
-                operation.current_action(),
-                operation.target_name()
-            );
-            return self.log(Level::Error, text);
-        }
-        let id = Arc::clone(&operation.id);
-        self.on_action_result(now, from, &id, result);
-    }
-
-    /// Continues an operation after a delegate has reported the result of an action.
-    fn on_action_result(&mut self, now: Now, from: &str, id: &Arc<str>, result: Verdict) {
-        self.timers.disarm(&Timer::Delegate(Arc::clone(id)));
-        self.timers.disarm(&Timer::Watchdog(Arc::clone(id)));
-        let Some(operation) = self.operations.get_mut(id) else { return };
-        let text = format!(
-            "Action '{}' targeting {}{} on behalf of {}@{}: {}{}",
-            operation.current_action(),
-            operation.target_name(),
-            operation
-                .progress
-                .requested_device
-                .as_ref()
-                .map(|d| format!(" using {d}"))
-                .unwrap_or_default(),
-            operation.requester.label(),
-            operation.originator,
-            result.status_text(),
-            result.because(),
-        );
-        let (ok, topology, phase) =
-            (result.is_ok(), operation.has_topology(), operation.progress.phase);
-        let timed_out = result.status == Some(pcmk_types::ExecStatus::Timeout);
-        let (device, target) =
-            (operation.progress.requested_device.clone(), operation.target_name().to_owned());
-        operation.delegate = Some(from.to_owned());
-        operation.result = result.clone();
-        self.log(Level::Notice, text);
-        if ok && topology {
-            self.advance_in_level(now, id);
-        } else if ok {
-            self.succeed(now, id);
-        } else if phase == Phase::On {
-            let text = format!(
-                "Ignoring {} 'on' failure ({}{}) targeting {target} after successful 'off'",
-                device.unwrap_or_default(),
-                result.status_text(),
-                result.because()
-            );
-            self.log(Level::Warning, text);
-            self.advance_in_level(now, id);
-        } else if topology {
-            if self.next_level(id) {
-                self.request_next_action(now, id, None);
-            } else {
-                self.fail(now, id, result);
-            }
-        } else if timed_out {
-            // The request's time is used up, and another peer would get the same timeout.
-            self.fail(now, id, result);
-        } else {
-            self.request_next_action(now, id, None);
-        }
-    }
-
-    /// [FENCE-3] Continues with the next device of the current topology level, or completes the
-    /// operation after the last one.
-    ///
-    /// A level succeeds only when all its devices have, because each of them may control a separate
-    /// power feed. For the same reason, a remapped reboot switches all devices off before it
-    /// switches the first one on.
-    pub(super) fn advance_in_level(&mut self, now: Now, id: &Arc<str>) {
-        let Some(operation) = self.operations.get_mut(id) else { return };
-        if operation.delay_s > 0 {
-            // The requested delay applies only to the first device.
-            operation.delay_s = 0;
-        }
-        if self.repeat_if_unfenced(now, id) {
-            return;
-        }
-        let Some(operation) = self.operations.get_mut(id) else { return };
-        let is_unfencing = operation.action == "on";
-        let progress = &mut operation.progress;
-        let done = progress.current_device().map(str::to_owned);
-        progress.device_index += 1;
-        if is_unfencing {
-            progress.required_devices.retain(|device| Some(device) != done.as_ref());
-            if progress.current_device().is_none() {
-                // [FENCE-2] Required devices that the level does not contain follow its last
-                // device.
-                let required = std::mem::take(&mut progress.required_devices);
-                progress.devices.extend(required);
-            }
-        }
-        let is_mutated = mutant::active("FENCE-3/remove")
-            || (mutant::active("FENCE-3/weaken") && progress.phase == Phase::Off);
-        let all_are_off = progress.current_device().is_none() && progress.phase == Phase::Off;
-        if all_are_off {
-            // Skip the devices with automatic unfencing, which runs when the node rejoins.
-            let automatic = std::mem::take(&mut progress.required_devices);
-            progress.devices.retain(|device| !automatic.contains(device));
-            (progress.phase, progress.device_index) = (Phase::On, 0);
-        }
-        let has_next = progress.current_device().is_some() && !is_mutated;
-        if all_are_off {
-            let (target, client) = (operation.target_name(), operation.requester.label());
-            let text = format!(
-                "Remapped 'off' targeting {target} complete, remapping to 'on' for {client}"
-            );
-            self.log(Level::Info, text);
-        }
-        if has_next {
-            self.request_next_action(now, id, None);
-        } else {
-            self.succeed(now, id);
-        }
-    }
-
     /// Completes an operation whose actions have succeeded. An unfencing still fails if it may have
     /// missed a required device.
     pub(super) fn succeed(&mut self, now: Now, id: &Arc<str>) {
@@ -246,11 +25,7 @@ impl Engine {
                 "Device '{device}' was not executed and may be required, because its agent's \
                  metadata could not be retrieved"
             );
-            return self.fail(
-                now,
-                id,
-                Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason),
-            );
+            return self.fail(now, id, Verdict::failed(ExecStatus::NoFenceDevice, reason));
         }
         match self.operations.get(id).and_then(|operation| self.missed_required_device(operation)) {
             Some(device) => {
@@ -258,7 +33,7 @@ impl Engine {
                     "Required device '{device}' was not executed, and only the target can \
                      execute it"
                 );
-                self.fail(now, id, Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason));
+                self.fail(now, id, Verdict::failed(ExecStatus::NoFenceDevice, reason));
             }
             None => self.conclude(now, id, State::Done, Verdict::ok()),
         }
@@ -268,7 +43,7 @@ impl Engine {
     /// execute it and the target's fencer did not reply. The target would start resources without
     /// access to that device.
     fn missed_required_device(&self, operation: &Operation) -> Option<&str> {
-        let target = operation.target.as_deref().filter(|_| operation.action == "on")?;
+        let target = operation.target.as_deref().filter(|_| operation.is_unfencing())?;
         let is_missed = |device: &&Device| {
             let Some(capabilities) = self.metadata.capabilities(&device.def) else { return false };
             device.is_required(&capabilities, "on")
@@ -286,10 +61,10 @@ impl Engine {
     /// report a node as unfenced while it has no access to its storage.
     fn possibly_required_device(&self, operation: &Operation) -> Option<&str> {
         let progress = &operation.progress;
-        let applies = operation.action == "on" && progress.devices.is_empty();
+        let applies = operation.is_unfencing() && progress.devices.is_empty();
         let target = operation.target.as_deref().filter(|_| applies)?;
         let is_mutated = mutant::active("FENCE-31/remove")
-            || (mutant::active("FENCE-31/weaken") && self.is_there(target));
+            || (mutant::active("FENCE-31/weaken") && self.nodes.is_peer(target));
         let is_unknown = |device: &&Device| {
             let capabilities = self.metadata.capabilities(&device.def).unwrap_or_default();
             let is_offered =
@@ -309,6 +84,8 @@ impl Engine {
     /// Records an operation's final result and broadcasts it. Local clients are notified only when
     /// the broadcast is delivered, so that all nodes see results in the same order.
     fn conclude(&mut self, now: Now, id: &Arc<str>, state: State, result: Verdict) {
+        debug_assert!(state.is_complete());
+        debug_assert_eq!(state == State::Done, result.is_ok(), "peers see only the result");
         self.cancel_timers(id);
         self.undo_remap(id);
         self.note_unfencing(id);
@@ -317,10 +94,10 @@ impl Engine {
             return;
         }
         (operation.state, operation.result) = (state, result);
-        operation.completed_at = (epoch_s(now), now.wall.0.rem_euclid(1_000_000_000));
-        operation.progress = super::Progress::default();
+        operation.completed_at = timestamp(now);
+        operation.progress = Progress::default();
         operation.age_ms = Some((now.mono.0.saturating_sub(operation.created.0)) / 1_000_000);
-        self.broadcast(id);
+        self.broadcast_final_result(id);
     }
 
     fn cancel_timers(&mut self, id: &Arc<str>) {
@@ -330,7 +107,7 @@ impl Engine {
     }
 
     /// Sends an operation's final result to all fencers, including this one.
-    pub(in crate::engine) fn broadcast(&mut self, id: &Arc<str>) {
+    pub(in crate::engine) fn broadcast_final_result(&mut self, id: &Arc<str>) {
         self.send_final_result(id, None);
     }
 
@@ -338,6 +115,7 @@ impl Engine {
     fn send_final_result(&mut self, id: &Arc<str>, to: Option<String>) {
         self.broadcast_count = self.broadcast_count.checked_add(1).unwrap_or(1);
         let Some(operation) = self.operations.get(id) else { return };
+        debug_assert!(operation.state.is_complete(), "a pending operation has no final result");
         let mut message = Message::new("st-reply");
         message.set("t", "st_notify").set("subt", "broadcast").set("st_op", "st_notify");
         message.set_number("count", self.broadcast_count);
@@ -351,7 +129,7 @@ impl Engine {
 
     /// Handles the final result that an operation's originator has sent, or the delegate that has
     /// fenced the originator.
-    fn on_final_result(
+    pub(super) fn on_final_result(
         &mut self,
         now: Now,
         from: &str,
@@ -371,26 +149,34 @@ impl Engine {
             );
             return self.log(Level::Warning, text);
         }
-        let known = known.map(|operation| Arc::clone(&operation.id));
         let id = match known {
-            Some(id) => id,
+            Some(operation) => Some(Arc::clone(&operation.id)),
             // An unknown operation is recorded only if it succeeded.
-            None if !result.is_ok() => return,
-            None => {
-                let Some(node) = message.with("st_target") else { return };
-                let Some(id) =
-                    self.record_operation(now, Requester::from_request(node), node, true)
-                else {
-                    return;
-                };
-                id
-            }
+            None if !result.is_ok() => None,
+            None => message.with("st_target").and_then(|node| {
+                self.record_operation(now, Requester::from_request(node), node, true)
+            }),
         };
-        self.cancel_timers(&id);
-        self.note_unfencing(&id);
+        if let Some(id) = id {
+            self.apply_final_result(now, from, &id, result, message);
+        }
+    }
+
+    /// Stores an accepted final result, and reports it to the clients of the operation and of its
+    /// duplicates.
+    fn apply_final_result(
+        &mut self,
+        now: Now,
+        from: &str,
+        id: &Arc<str>,
+        result: Verdict,
+        message: &Message,
+    ) {
+        self.cancel_timers(id);
+        self.note_unfencing(id);
         let delegate = message.with("st_delegate").and_then(|node| node.attr("st_delegate"));
         let local_name = self.settings.own.clone();
-        let Some(operation) = self.operations.get_mut(&id) else { return };
+        let Some(operation) = self.operations.get_mut(id) else { return };
         if operation.is_reported {
             let text = format!(
                 "Operation '{}'{} for {}@{}: Result arrived too late | id={}",
@@ -402,7 +188,7 @@ impl Engine {
             );
             return self.log(Level::Notice, text);
         }
-        let has_delegate = !matches!(result.status, Some(pcmk_types::ExecStatus::NoFenceDevice))
+        let has_delegate = !matches!(result.status, Some(ExecStatus::NoFenceDevice))
             && result.exit != ExitCode::EXPIRED.0;
         if operation.delegate.is_none() && has_delegate {
             operation.delegate = Some(delegate.unwrap_or(from).to_owned());
@@ -410,16 +196,16 @@ impl Engine {
         operation.state = if result.is_ok() { State::Done } else { State::Failed };
         operation.result = result;
         operation.age_ms = message.with(AGE).and_then(|node| node.attr(AGE)?.parse().ok());
-        operation.completed_at = (epoch_s(now), now.wall.0.rem_euclid(1_000_000_000));
-        operation.progress = super::Progress::default();
+        operation.completed_at = timestamp(now);
+        operation.progress = Progress::default();
         let is_error =
             !operation.result.is_ok() && operation.originator.eq_ignore_ascii_case(&local_name);
         let level = if is_error { Level::Error } else { Level::Notice };
         let merged = message.attr("st_op_merged").is_some();
-        self.report_to_clients(&id, level, merged);
-        let duplicates = self.operations.get_mut(&id).map(|o| std::mem::take(&mut o.duplicates));
+        self.report_to_clients(id, level, merged);
+        let duplicates = self.operations.get_mut(id).map(|it| std::mem::take(&mut it.duplicates));
         for duplicate in duplicates.unwrap_or_default() {
-            self.complete_duplicate(now, &id, &duplicate);
+            self.complete_duplicate(now, id, &duplicate);
         }
     }
 
@@ -439,7 +225,7 @@ impl Engine {
         operation.result = original.result;
         operation.delegate = original.delegate;
         operation.age_ms = original.age_ms;
-        operation.completed_at = (epoch_s(now), now.wall.0.rem_euclid(1_000_000_000));
+        operation.completed_at = timestamp(now);
         if let (Some(_), Some(peer)) = (&operation.relay_id, &operation.requester.peer) {
             // The peer that relayed the request does not know that it was merged here.
             let peer = peer.clone();
@@ -452,6 +238,8 @@ impl Engine {
     /// clients.
     fn report_to_clients(&mut self, id: &Arc<str>, level: Level, merged: bool) {
         let Some(operation) = self.operations.get_mut(id) else { return };
+        debug_assert!(operation.state.is_complete(), "a pending operation has no final result");
+        debug_assert!(!operation.is_reported, "clients get one result for each operation");
         operation.is_reported = true;
         let Some(operation) = self.operations.get(id).cloned() else { return };
         let result = &operation.result;
@@ -463,7 +251,7 @@ impl Engine {
             operation.requester.label(),
             operation.originator,
             if merged { " (merged)" } else { "" },
-            pcmk_types::codes::ExitCode(result.exit).text(),
+            ExitCode(result.exit).text(),
             result.status_text(),
             result.because(),
             operation.short_id()
@@ -478,44 +266,9 @@ impl Engine {
         // Reply only to a local client. A client on another node gets the reply from its own
         // fencer.
         self.send_reply(&requester, &reply);
-        let describe = |message: &mut Message, node| operation.write_attributes(message, node);
-        self.notify(Notice::Fence, result, Some(&describe));
+        let payload = |message: &mut Message, node| operation.write_attributes(message, node);
+        self.notify(Notice::Fence, result, Some(&payload));
         self.notify_history();
-    }
-
-    /// Tries the next delegate after the current one has not reported a result in time.
-    pub(in crate::engine) fn on_delegate_timeout(&mut self, now: Now, id: &Arc<str>) {
-        let Some(operation) = self.operations.get_mut(id) else { return };
-        let reason = "Peer did not return fence result within timeout";
-        operation.result = Verdict::failed(pcmk_types::ExecStatus::Timeout, reason);
-        operation.delay_s = operation.delay_s.min(0);
-        let text = format!(
-            "Peer's '{}' action targeting {} for client {} timed out | id={}",
-            operation.current_action(),
-            operation.target_name(),
-            operation.requester.label(),
-            operation.short_id()
-        );
-        self.log(Level::Notice, text);
-        self.request_next_action(now, id, None);
-    }
-
-    /// Tries the next delegate after the current one has left without reporting a result.
-    pub(super) fn on_delegate_lost(&mut self, now: Now, id: &Arc<str>, name: &str) {
-        self.timers.disarm(&Timer::Delegate(Arc::clone(id)));
-        let Some(operation) = self.operations.get_mut(id) else { return };
-        let reason = format!("{name} left the cluster before it reported a result");
-        let text = format!(
-            "Action '{}' targeting {} for client {}: {reason} | id={}",
-            operation.current_action(),
-            operation.target_name(),
-            operation.requester.label(),
-            operation.short_id()
-        );
-        operation.result = Verdict::failed(pcmk_types::ExecStatus::Error, reason);
-        operation.progress.awaited_delegate = None;
-        self.log(Level::Notice, text);
-        self.request_next_action(now, id, None);
     }
 
     /// Handles the expiry of an operation's total timeout.
@@ -538,7 +291,7 @@ impl Engine {
         }
         let reason = "Fencing did not complete within a total timeout based on the configured timeout \
                       and retries for any devices attempted";
-        self.fail(now, id, Verdict::failed(pcmk_types::ExecStatus::Timeout, reason));
+        self.fail(now, id, Verdict::failed(ExecStatus::Timeout, reason));
     }
 
     /// [FENCE-6] Handles a manual confirmation that a node is fenced (`stonith_admin --confirm`).
@@ -597,4 +350,41 @@ impl Operation {
             }
         }
     }
+}
+
+/// [FENCE-9] Whether a peer may report an operation's final result. The DC recovers the target's
+/// resources after a reported success, so only a node that knows the result may report it.
+///
+/// The originator may, and so may the peer to which this node relayed the request. If the
+/// originator is also the target, any other peer may, because only the originator knows its
+/// delegate. The target cannot report that it was fenced, because sending the report proves that it
+/// is running.
+fn may_report_final_result(
+    from: &str,
+    known: Option<&Operation>,
+    result: &Verdict,
+    message: &Message,
+) -> bool {
+    let attr = |name: &str| message.with(name).and_then(|node| node.attr(name));
+    let is_sender = |name: Option<&str>| name.is_some_and(|name| name.eq_ignore_ascii_case(from));
+    if mutant::active("FENCE-9/remove") {
+        return true;
+    }
+    let (origin, target, action) = match known {
+        Some(operation) if is_sender(operation.relayed_to.as_deref()) => return true,
+        Some(operation) => {
+            (Some(&*operation.originator), operation.target.as_deref(), Some(&*operation.action))
+        }
+        None => (attr("st_origin"), attr("st_target"), attr("st_device_action")),
+    };
+    if mutant::active("FENCE-9/weaken") && attr("st_origin").is_some() {
+        // The mutant trusts the originator that the message states.
+        return true;
+    }
+    if is_sender(target) && result.is_ok() && action.is_none_or(|action| action != "on") {
+        return false;
+    }
+    let is_self_requested =
+        || origin.zip(target).is_some_and(|(origin, target)| origin.eq_ignore_ascii_case(target));
+    is_sender(origin) || is_self_requested()
 }

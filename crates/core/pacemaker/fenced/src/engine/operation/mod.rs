@@ -15,10 +15,13 @@
 //! final result, and each node, including the originator, reports it to its clients when that
 //! broadcast is delivered.
 
+mod action_result;
 mod begin;
 mod delegate;
 mod finish;
+mod levels;
 mod overlap;
+mod peer_loss;
 mod query;
 mod self_fencing;
 mod timeouts;
@@ -26,16 +29,17 @@ mod timeouts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use agents::fence::can;
+use agents::fence::DeviceSupport;
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::{Verdict, integer};
+use pcmk_types::ExecStatus;
 use sansio::{Mono, Now};
 
 use super::epoch_s;
 use super::replies::Requester;
 
 /// The timeout for each device, if the request specifies none.
-const TIMEOUT_S: i64 = 60;
+const DEFAULT_TIMEOUT_S: i64 = 60;
 
 /// The state of an operation. The numbers are those of `st_state` in messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,7 +58,8 @@ pub(super) enum State {
 }
 
 impl State {
-    pub(super) fn from_number(number: i32) -> Self {
+    /// An unknown number counts as a failure.
+    fn from_number(number: i32) -> Self {
         match number {
             0 => Self::Querying,
             1 => Self::Executing,
@@ -66,6 +71,11 @@ impl State {
 
     pub(super) fn is_complete(self) -> bool {
         matches!(self, Self::Done | Self::Failed)
+    }
+
+    /// Whether the operation is pending and has not been merged with another one.
+    fn is_active(self) -> bool {
+        matches!(self, Self::Querying | Self::Executing)
     }
 
     pub(super) fn name(self) -> &'static str {
@@ -82,7 +92,7 @@ impl State {
 /// The phase of an operation. A reboot by a level with several devices is remapped to `off` on all
 /// of them and then `on` on all of them (FENCE-3).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Phase {
+enum Phase {
     /// The requested action is executed without remapping.
     #[default]
     Requested,
@@ -100,7 +110,7 @@ impl Phase {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct DeviceOffer {
     verified: bool,
-    support: u32,
+    support: DeviceSupport,
     /// Whether the peer has been asked to execute this device.
     executed: [bool; 3],
     /// Whether the peer may not execute the action, for example because it must run on the target.
@@ -166,7 +176,7 @@ pub(super) struct Operation {
     pub(super) action: String,
     pub(super) state: State,
     /// When this node recorded the operation, in seconds since the epoch.
-    pub(super) created_s: i64,
+    created_s: i64,
     created: Mono,
     /// The operation's duration, as measured by its originator.
     age_ms: Option<u64>,
@@ -181,9 +191,9 @@ pub(super) struct Operation {
     pub(super) requester: Requester,
     pub(super) result: Verdict,
     /// On a target that was asked to fence itself: the peer to which it relayed the request.
-    pub(super) relayed_to: Option<String>,
+    relayed_to: Option<String>,
     /// On the peer that received a relayed request: the ID of the target's own record of it.
-    pub(super) relay_id: Option<String>,
+    relay_id: Option<String>,
     /// Whether the final result has been reported to the local clients.
     is_reported: bool,
     /// Whether this incarnation of the local fencer coordinates the operation.
@@ -195,7 +205,7 @@ pub(super) struct Operation {
     /// The timeout of the whole operation, or 0 if it has not been calculated yet.
     total_timeout_s: i64,
     /// The operations that were merged with this one.
-    pub(super) duplicates: Vec<Arc<str>>,
+    duplicates: Vec<Arc<str>>,
     progress: Progress,
 }
 
@@ -224,12 +234,12 @@ impl Operation {
             originator: originator.to_owned(),
             delegate: attr("st_delegate"),
             requester,
-            result: Verdict::failed(pcmk_types::ExecStatus::Error, "The operation is pending"),
+            result: Verdict::failed(ExecStatus::Error, "The operation is pending"),
             relayed_to: None,
             relay_id: None,
             is_reported: false,
             is_coordinated_here: false,
-            timeout_s: timeout_s.map_or(TIMEOUT_S, i64::from),
+            timeout_s: timeout_s.map_or(DEFAULT_TIMEOUT_S, i64::from),
             delay_s: 0,
             total_timeout_s: 0,
             duplicates: Vec::new(),
@@ -258,7 +268,23 @@ impl Operation {
     /// fence it must not be merged with this operation.
     pub(super) fn note_joins(&mut self, joined: &[String]) {
         let is_target = |name: &String| name.eq_ignore_ascii_case(self.target_name());
-        self.has_target_returned |= self.action != "on" && joined.iter().any(is_target);
+        self.has_target_returned |= !self.is_unfencing() && joined.iter().any(is_target);
+    }
+
+    /// Notes that this node, which is the target, has relayed the request to `peer`.
+    pub(super) fn set_relayed_to(&mut self, peer: &str) {
+        self.relayed_to = Some(peer.to_owned());
+    }
+
+    /// Takes over from this node's record of the relayed request for which a peer began this
+    /// operation.
+    pub(super) fn replace_relayed(&mut self, relayed: Self) {
+        self.relayed_to = relayed.relayed_to;
+        self.duplicates.extend(relayed.duplicates);
+    }
+
+    pub(super) fn has_target(&self, node: &str) -> bool {
+        self.target.as_deref().is_some_and(|target| target.eq_ignore_ascii_case(node))
     }
 
     /// Whether this node coordinates the operation, and it has not completed.
@@ -273,8 +299,17 @@ impl Operation {
         self.state.is_complete() && (self.is_reported || !is_awaited)
     }
 
+    /// Whether the requested action is `on`. The `on` phase of a reboot is not an unfencing.
+    fn is_unfencing(&self) -> bool {
+        self.action == "on"
+    }
+
     /// The action of the current phase.
     fn current_action(&self) -> &str {
+        debug_assert!(
+            self.progress.phase == Phase::Requested || self.action == "reboot",
+            "only a reboot is remapped"
+        );
         match self.progress.phase {
             Phase::Requested => &self.action,
             Phase::Off => "off",
@@ -291,10 +326,12 @@ impl Operation {
     }
 
     /// What a device's agent must support for the current action.
-    fn required_support(&self) -> u32 {
-        if self.current_action() == "on" { can::ON } else { 0 }
+    fn required_support(&self) -> DeviceSupport {
+        if self.current_action() == "on" { DeviceSupport::ON } else { DeviceSupport::empty() }
     }
 
+    /// Whether the originator requests devices one by one. As in Pacemaker, this is stored in the
+    /// call options, which the messages to peers include.
     fn has_topology(&self) -> bool {
         self.requester.options & pcmk_proto::fencer::options::TOPOLOGY != 0
     }

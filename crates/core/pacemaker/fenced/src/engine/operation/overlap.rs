@@ -6,7 +6,7 @@ use std::sync::Arc;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
-use super::{Operation, State};
+use super::Operation;
 use crate::engine::{Engine, duration_s};
 
 /// A pending operation of a peer whose fencer has crashed may never end. This many of its timeouts
@@ -29,13 +29,12 @@ impl Engine {
     /// If an operation that has completed is an unfencing, marks the operations that are switching
     /// its target off with several devices.
     pub(super) fn note_unfencing(&mut self, id: &Arc<str>) {
-        let Some(unfencing) = self.operations.get(id).filter(|it| it.action == "on") else {
+        let Some(unfencing) = self.operations.get(id).filter(|it| it.is_unfencing()) else {
             return;
         };
-        let all = self.operations.values();
-        let overlapped =
-            all.filter(|it| it.switches_several_off() && it.has_same_target(unfencing));
-        for id in overlapped.map(|it| Arc::clone(&it.id)).collect::<Vec<_>>() {
+        for id in
+            self.operation_ids(|it| it.switches_several_off() && it.has_same_target(unfencing))
+        {
             if let Some(operation) = self.operations.get_mut(&id) {
                 operation.progress.was_unfenced = !mutant::active("FENCE-35/weaken");
             }
@@ -50,10 +49,10 @@ impl Engine {
     pub(super) fn repeat_if_unfenced(&mut self, now: Now, id: &Arc<str>) -> bool {
         let Some(operation) = self.operations.get(id) else { return false };
         let is_unfencing = |other: &Operation| {
-            other.action == "on"
-                && matches!(other.state, State::Querying | State::Executing)
+            other.is_unfencing()
+                && other.state.is_active()
                 && other.has_same_target(operation)
-                && self.is_there(&other.originator)
+                && self.nodes.is_peer(&other.originator)
                 && now.mono
                     < other.created + duration_s(other.timeout_s.saturating_mul(MAX_TIMEOUTS))
         };

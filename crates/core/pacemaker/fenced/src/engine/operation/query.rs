@@ -3,8 +3,10 @@
 
 use std::sync::Arc;
 
+use agents::fence::DeviceSupport;
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::{Message, Verdict, integer};
+use pcmk_types::ExecStatus;
 use pcmk_types::boolean::is_true;
 use sansio::Now;
 use sansio::edge::Level;
@@ -14,7 +16,7 @@ use crate::engine::device::is_fencing;
 use crate::engine::{Engine, Timer, pluralize};
 
 /// Peers before Pacemaker 2.1.5 send no support flags. Their devices are assumed to support `on`.
-const LEGACY_SUPPORT: u32 = agents::fence::can::ON;
+const LEGACY_SUPPORT: DeviceSupport = DeviceSupport::ON;
 /// Further devices in a query reply are ignored.
 const MAX_DEVICES: usize = 10_000;
 
@@ -35,14 +37,16 @@ impl CapablePeer {
                 support: node
                     .attr("st_device_support_flags")
                     .and_then(integer)
-                    .map_or(LEGACY_SUPPORT, i32::cast_unsigned),
+                    .map_or(LEGACY_SUPPORT, |bits| {
+                        DeviceSupport::from_bits_retain(bits.cast_unsigned())
+                    }),
                 ..DeviceOffer::default()
             };
             offer.read_action(node, Phase::Requested, requested, id, required_devices);
             for child in node.elements() {
                 match child.attr("id") {
                     Some("off") => {
-                        offer.read_action(child, Phase::Off, "off", id, required_devices)
+                        offer.read_action(child, Phase::Off, "off", id, required_devices);
                     }
                     Some("on") => offer.read_action(child, Phase::On, "on", id, required_devices),
                     _ => {}
@@ -54,26 +58,34 @@ impl CapablePeer {
     }
 
     /// Whether the peer can execute a device in the current phase, and has not been asked to yet.
-    pub(super) fn can_execute(&self, operation: &Operation, device: &str, needs: u32) -> bool {
-        let phase_index = operation.progress.phase.index();
-        let offer = self.offers.get(device).filter(|offer| offer.support & needs == needs);
-        offer.is_some_and(|offer| !offer.executed[phase_index] && !offer.disallowed[phase_index])
+    pub(super) fn can_execute(
+        &self,
+        operation: &Operation,
+        device: &str,
+        needs: DeviceSupport,
+    ) -> bool {
+        let offer = self.offers.get(device).filter(|offer| offer.support.contains(needs));
+        offer.is_some_and(|offer| offer.is_available(operation.progress.phase))
     }
 
     /// The number of devices that the peer can still execute in the current phase.
-    pub(super) fn usable_devices(&self, operation: &Operation, verified: bool) -> usize {
-        let (phase_index, needs) = (operation.progress.phase.index(), operation.required_support());
-        let counts = |offer: &&DeviceOffer| {
-            !offer.executed[phase_index]
-                && !offer.disallowed[phase_index]
-                && (offer.verified || !verified)
-                && offer.support & needs == needs
+    pub(super) fn usable_devices(&self, operation: &Operation, must_be_verified: bool) -> usize {
+        let is_usable = |offer: &&DeviceOffer| {
+            offer.is_available(operation.progress.phase)
+                && (offer.verified || !must_be_verified)
+                && offer.support.contains(operation.required_support())
         };
-        self.offers.values().filter(counts).count()
+        self.offers.values().filter(is_usable).count()
     }
 }
 
 impl DeviceOffer {
+    /// Whether the peer may execute the device in a phase, and has not been asked to yet.
+    pub(super) fn is_available(&self, phase: Phase) -> bool {
+        !self.executed[phase.index()] && !self.disallowed[phase.index()]
+    }
+
+    /// Reads the settings of one action from the element that describes it.
     fn read_action(
         &mut self,
         node: NodeRef<'_>,
@@ -112,7 +124,7 @@ impl Engine {
             let text = format!("Query reply from {from} for unknown or expired operation {id}");
             return self.log(Level::Debug, text);
         };
-        if operation.state.is_complete() || operation.state == State::Duplicate {
+        if !operation.state.is_active() {
             return;
         }
         let id = Arc::clone(&operation.id);
@@ -127,6 +139,7 @@ impl Engine {
         let count = peer.offers.len();
         if count > 0 {
             let capable_peers = &mut operation.progress.capable_peers;
+            debug_assert!(capable_peers.is_sorted_by(|a, b| a.offers.len() >= b.offers.len()));
             let at = capable_peers.partition_point(|other| other.offers.len() >= count);
             capable_peers.insert(at, peer);
         }
@@ -156,7 +169,7 @@ impl Engine {
             }
             return;
         }
-        if operation.action == "on" {
+        if operation.is_unfencing() {
             // [FENCE-2] Any peer may report a required device, so all replies are needed.
             if all_replied {
                 self.use_required_devices_as_level(id);
@@ -191,13 +204,12 @@ impl Engine {
     /// counts only for unfencing.
     fn is_topology_covered(&self, operation: &Operation) -> bool {
         let target = operation.target_name();
-        let levels =
-            self.topology.levels_for(target, self.settings.matches, &self.nodes.attributes);
+        let levels = self.levels_for(target);
         let Some(levels) = levels else { return false };
         let fences = is_fencing(operation.current_action());
         let offers = |peer: &CapablePeer, device: &str| {
             !(fences && peer.name.eq_ignore_ascii_case(target))
-                && peer.can_execute(operation, device, 0)
+                && peer.can_execute(operation, device, DeviceSupport::empty())
         };
         let capable_peers = &operation.progress.capable_peers;
         levels
@@ -209,12 +221,10 @@ impl Engine {
     /// Rechecks the pending queries after a membership change, because the last peer whose reply
     /// was missing may have left.
     pub(in crate::engine) fn on_peers_changed(&mut self, now: Now) {
-        let is_querying = |operation: &&Operation| {
+        let is_querying = |operation: &Operation| {
             operation.is_coordinated_here && operation.state == State::Querying
         };
-        let querying: Vec<Arc<str>> =
-            self.operations.values().filter(is_querying).map(|o| Arc::clone(&o.id)).collect();
-        for id in querying {
+        for id in self.operation_ids(is_querying) {
             self.execute_if_ready(now, &id, None);
         }
     }
@@ -230,10 +240,10 @@ impl Engine {
             && !self.can_use_watchdog(operation, operation.progress.current_device())
         {
             let reason = "No capable peers replied to device query within timeout";
-            let result = Verdict::failed(pcmk_types::ExecStatus::Timeout, reason);
+            let result = Verdict::failed(ExecStatus::Timeout, reason);
             return self.fail(now, id, result);
         }
-        if operation.action == "on" && !operation.has_topology() {
+        if operation.is_unfencing() && !operation.has_topology() {
             self.use_required_devices_as_level(id);
         }
         self.request_next_action(now, id, None);
@@ -247,9 +257,9 @@ impl Engine {
 
     /// Whether every queried peer that is still active has replied.
     fn have_all_replied(&self, operation: &Operation) -> bool {
-        let Progress { expected_replies: expected, replied: answered, .. } = &operation.progress;
-        expected.intersection(&self.peers).all(|peer| {
-            answered.contains(peer) || answered.iter().any(|name| name.eq_ignore_ascii_case(peer))
+        let Progress { expected_replies, replied, .. } = &operation.progress;
+        expected_replies.intersection(self.nodes.peers()).all(|peer| {
+            replied.contains(peer) || replied.iter().any(|name| name.eq_ignore_ascii_case(peer))
         })
     }
 }

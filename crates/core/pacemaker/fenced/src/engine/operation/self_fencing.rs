@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use pcmk_proto::fencer::Verdict;
+use pcmk_types::ExecStatus;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
@@ -13,6 +14,12 @@ use crate::engine::{Engine, Timer};
 impl Engine {
     /// Starts the wait for the target's watchdog.
     pub(super) fn wait_for_watchdog(&mut self, now: Now, id: &Arc<str>) {
+        debug_assert!(
+            self.operations.get(id).is_none_or(|operation| {
+                self.can_use_watchdog(operation, operation.progress.current_device())
+            }),
+            "[FENCE-5] the configuration must allow watchdog fencing of the target"
+        );
         let Some(operation) = self.operations.get_mut(id) else { return };
         operation.state = State::Executing;
         let target = operation.target_name().to_owned();
@@ -23,8 +30,8 @@ impl Engine {
             format!("Waiting {wait_s}s for {target} to self-fence ({action}) for client {client}");
         self.log(Level::Notice, text);
         self.request_disconnect(&target);
-        let at = self.watchdog.ended_by(now, &target);
-        self.timers.arm(Timer::Watchdog(Arc::clone(id)), at);
+        let deadline = self.watchdog.wait_deadline(now, &target);
+        self.timers.arm(Timer::Watchdog(Arc::clone(id)), deadline);
     }
 
     /// [FENCE-5] Decides, at the end of the wait, whether the target has reset itself.
@@ -41,23 +48,24 @@ impl Engine {
         let Some(operation) = self.operations.get(id) else { return };
         let (target, client) =
             (operation.target_name().to_owned(), operation.requester.label().to_owned());
-        let is_member =
-            self.is_there(&target) || self.is_in_ring(&target) || self.is_hosted(&target);
-        let is_there = is_member && !mutant::active("FENCE-5/remove");
-        let until = self.watchdog.still_until(now, &target).filter(|_| !is_there);
-        if let Some(until) = until.filter(|_| !mutant::active("FENCE-5/weaken")) {
-            return self.timers.arm(Timer::Watchdog(Arc::clone(id)), until);
+        let is_member = self.nodes.is_peer(&target)
+            || self.watchdog.is_in_ring(&target, &self.nodes)
+            || self.evidence.is_connected_remote(&target);
+        let is_present = is_member && !mutant::active("FENCE-5/remove");
+        let deadline = self.watchdog.extended_deadline(now, &target).filter(|_| !is_present);
+        if let Some(deadline) = deadline.filter(|_| !mutant::active("FENCE-5/weaken")) {
+            return self.timers.arm(Timer::Watchdog(Arc::clone(id)), deadline);
         }
         let is_wait_long_enough =
-            self.settings.sbd_timeout_ms.is_none_or(|sbd| sbd < self.watchdog.timeout_ms);
-        let obstacle = if is_there {
+            self.settings.sbd_timeout_ms.is_none_or(|sbd| sbd < self.watchdog.timeout_ms());
+        let obstacle = if is_present {
             Some("The target is still connected to the cluster, so its watchdog has not reset it")
-        } else if !self.is_known_to_have_watchdog(&target) {
+        } else if !self.evidence.is_known_to_have_watchdog(&target) {
             Some(
                 "The target is not known to have a watchdog. If it is off, confirm that with \
                  stonith_admin --confirm",
             )
-        } else if self.watchdog.majority_since().is_none() {
+        } else if self.watchdog.quorate_since().is_none() {
             Some("This node has no quorum, so the target may be quorate and still running")
         } else if !is_wait_long_enough {
             Some("stonith-watchdog-timeout must be longer than SBD_WATCHDOG_TIMEOUT")
@@ -65,7 +73,7 @@ impl Engine {
             None
         };
         if let Some(reason) = obstacle {
-            let result = Verdict::failed(pcmk_types::ExecStatus::Error, reason);
+            let result = Verdict::failed(ExecStatus::Error, reason);
             if operation.has_topology() && self.next_level(id) {
                 return self.request_next_action(now, id, None);
             }
@@ -78,9 +86,7 @@ impl Engine {
 
     /// [FENCE-33] Completes the operations that wait for the watchdog of a node that has rebooted.
     pub(in crate::engine) fn on_rebooted(&mut self, now: Now, node: &str) {
-        let operations =
-            self.operations.values().filter(|it| it.target_name().eq_ignore_ascii_case(node));
-        for id in operations.map(|it| Arc::clone(&it.id)).collect::<Vec<_>>() {
+        for id in self.operation_ids(|it| it.target_name().eq_ignore_ascii_case(node)) {
             if self.timers.disarm(&Timer::Watchdog(Arc::clone(&id))) {
                 let text = format!("Self-fencing by {node} is complete: it has rebooted | id={id}");
                 self.log(Level::Notice, text);

@@ -65,11 +65,8 @@ impl Engine {
 
     /// The time that a peer needs to try all its remaining devices in turn.
     pub(super) fn peer_timeout_s(&self, operation: &Operation, peer: &CapablePeer) -> i64 {
-        let phase_index = operation.progress.phase.index();
-        let remaining = peer
-            .offers
-            .iter()
-            .filter(|(_, offer)| !offer.executed[phase_index] && !offer.disallowed[phase_index]);
+        let phase = operation.progress.phase;
+        let remaining = peer.offers.iter().filter(|(_, offer)| offer.is_available(phase));
         let timeouts =
             remaining.map(|(id, _)| self.device_timeout_s(operation, Some(peer), Some(id), true));
         match timeouts.fold(0_i64, i64::saturating_add) {
@@ -87,8 +84,7 @@ impl Engine {
     ) -> i64 {
         let Some(operation) = self.operations.get(id) else { return 0 };
         let target = operation.target.as_deref().unwrap_or_default();
-        let levels =
-            self.topology.levels_for(target, self.settings.matches, &self.nodes.attributes);
+        let levels = self.levels_for(target);
         let total_s = match peer {
             _ if operation.has_topology() => {
                 let mut devices: Vec<&String> = match levels {
