@@ -69,7 +69,8 @@ pub enum Uniqueness {
     #[default]
     None,
     /// The value must be unique (`unique`, OCF 1.0). Changing it also rules out a legacy reload.
-    Unique,
+    #[deprecated = "later:Alone=Unique"]
+    Alone,
     /// The combination of all values in the named `unique-group` must be unique.
     Group(String),
 }
@@ -218,7 +219,7 @@ fn parse_parameter(element: NodeRef<'_>) -> Option<Parameter> {
     let group = element.attr("unique-group").filter(|group| !group.is_empty());
     let uniqueness = match group {
         Some(group) => Uniqueness::Group(group.to_owned()),
-        None if is_true(element.attr("unique")) => Uniqueness::Unique,
+        None if is_true(element.attr("unique")) => Uniqueness::Alone,
         None => Uniqueness::None,
     };
     Some(Parameter {
@@ -305,7 +306,7 @@ mod tests {
         assert_eq!(mode.uniqueness, Uniqueness::Group("g".into()));
         let key = metadata.parameter("key").expect("there");
         assert!(key.private && key.deprecated);
-        assert_eq!((key.uniqueness.clone(), key.default.clone()), (Uniqueness::Unique, None));
+        assert_eq!((key.uniqueness.clone(), key.default.clone()), (Uniqueness::Alone, None));
         // The agent marks another parameter as private, so the default does not apply.
         assert!(!metadata.parameter("passwd").expect("there").private);
         let monitor = metadata.action("monitor").expect("there");
