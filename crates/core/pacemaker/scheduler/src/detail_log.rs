@@ -8,8 +8,8 @@ use pcmk_types::interval::readable_interval;
 use pcmk_types::score::{INFINITY, readable_score};
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 
+use crate::changes::Change;
 use crate::plan::{ColocationIdx, Plan};
-use crate::report::Change;
 
 impl Plan {
     /// Logs a fail count, and how far it is from the migration threshold.

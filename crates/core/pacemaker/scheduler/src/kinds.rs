@@ -17,8 +17,8 @@
 
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, RscIdx};
 
+use crate::assignment::colocation::Gather;
 use crate::ordering::Changed;
-use crate::placement::colocation::Gather;
 use crate::plan::{ColocationIdx, Plan};
 
 /// Declares the operations that differ from kind to kind.

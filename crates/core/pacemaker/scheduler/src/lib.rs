@@ -14,24 +14,28 @@
 //! configuration, of names, or of the actions' numbers.
 
 mod actions;
+mod assignment;
+mod causes;
+mod changes;
+mod common;
 mod constraints;
+mod criteria;
 mod detail_log;
 mod explain;
 mod graph;
 mod kinds;
+mod notifications;
 mod ordering;
-mod placement;
 mod plan;
-mod report;
 mod revision;
 mod settling;
 
-pub use constraints::{ConfiguredColocation, ConfiguredLocation, Reach};
+pub use changes::{Change, NodeChange};
 pub use explain::{
     ActionReport, Explanation, FenceReport, NO_ACTION, NodeReport, ResourceReport, Summary,
 };
+pub use plan::{ConfiguredColocation, ConfiguredLocation, Reach};
 pub use plan::{Plan, Telling, Told};
-pub use report::{Change, NodeChange};
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[

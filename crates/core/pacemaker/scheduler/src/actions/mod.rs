@@ -1,12 +1,9 @@
 //! Actions: what brings each resource to where it is to be.
 
-mod config;
+mod collective;
+mod config_changes;
 mod fencing;
-mod instances;
-mod internal;
 mod migration;
-pub(crate) mod notify;
-mod owed;
 mod primitive;
 mod probes;
 pub(crate) mod recurring;

@@ -17,7 +17,7 @@ use sched_model::reasons::{Cause, Ledger, Step};
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
 pub use self::summary::{NO_ACTION, Summary};
-use crate::placement::causes;
+use crate::causes;
 use crate::plan::Plan;
 
 /// Why a plan is as it is.

@@ -9,7 +9,7 @@ use sched_model::reasons::Cause;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
 
 use super::NodeReport;
-use crate::placement::causes;
+use crate::causes;
 use crate::plan::{Colocation, Plan};
 
 /// The kind of a cause that only says that a resource follows another one to its node.

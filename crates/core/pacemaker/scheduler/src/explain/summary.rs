@@ -9,7 +9,7 @@ use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Role, RscFlags, RscIdx}
 use super::obstacles::{Exclusions, FOLLOWS, is_instance_limit, list, task_noun};
 use super::restart::changed;
 use super::{FenceReport, NodeReport, ResourceReport};
-use crate::placement::causes;
+use crate::causes;
 use crate::plan::Plan;
 
 /// The number of causes that fit into the first sentence. The rest become details.

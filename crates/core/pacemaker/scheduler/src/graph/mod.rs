@@ -1,7 +1,6 @@
 //! The graph: the actions that are needed and can be run, with what each waits for.
 
 mod attributes;
-mod dot;
 mod loops;
 mod remote_notifications;
 mod unreachable;

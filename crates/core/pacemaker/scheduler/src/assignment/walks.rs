@@ -62,7 +62,7 @@ impl Walks {
 
 impl crate::plan::Plan {
     /// Adds the scores of a resource and of everything colocated with it.
-    pub(super) fn walk_colocations(&mut self, rsc: RscIdx, gather: &mut super::colocation::Gather) {
+    pub(crate) fn walk_colocations(&mut self, rsc: RscIdx, gather: &mut super::colocation::Gather) {
         let had_budget = self.walks.spent <= PLAN_BUDGET;
         self.walks.begin(self.cluster.resources.len());
         self.add_coloc_scores(rsc, gather);

@@ -115,7 +115,7 @@ impl Plan {
     }
 
     /// Whether a colocation decides where the dependent runs.
-    pub(super) fn affects_location(
+    pub(crate) fn affects_location(
         &self,
         dependent: RscIdx,
         primary: RscIdx,

@@ -7,7 +7,7 @@ use sched_model::failcount::Counting;
 use sched_model::role::NoQuorum;
 use sched_model::{ActionFlags, NodeIdx, Role, RscFlags, RscIdx};
 
-use super::causes;
+use crate::causes;
 use crate::plan::{ColocationIdx, Plan};
 
 impl Plan {

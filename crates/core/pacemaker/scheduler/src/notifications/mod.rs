@@ -1,5 +1,7 @@
 //! Notifications: instances of a clone are told before and after others change.
 
+mod owed;
+
 use std::sync::Arc;
 
 use pcmk_types::Task;

@@ -20,7 +20,7 @@ impl Plan {
         list
     }
 
-    pub(super) fn add_this_with(&self, rsc: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
+    pub(crate) fn add_this_with(&self, rsc: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
         let own = &self.of[rsc.at()].this_with;
         match self[rsc].kind() {
             Kind::Primitive if rsc != whose => {
@@ -43,7 +43,7 @@ impl Plan {
         }
     }
 
-    pub(super) fn add_with_this(&self, rsc: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
+    pub(crate) fn add_with_this(&self, rsc: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
         let own = &self.of[rsc.at()].with_this;
         match self[rsc].kind() {
             Kind::Primitive if rsc != whose => {
@@ -68,7 +68,7 @@ impl Plan {
 
     /// Adds colocations to a list; where it has some already, the first of the added
     /// stands for each of them (quirk COLOCATION-1 in the specification).
-    pub(super) fn join_this_with(&self, list: &mut Vec<ColocationIdx>, added: &[ColocationIdx]) {
+    pub(crate) fn join_this_with(&self, list: &mut Vec<ColocationIdx>, added: &[ColocationIdx]) {
         if list.is_empty() {
             list.extend_from_slice(added);
         } else if let Some(first) = added.first() {
@@ -79,7 +79,7 @@ impl Plan {
     }
 
     /// As [`Plan::join_this_with`], for the other list.
-    pub(super) fn join_with_this(&self, list: &mut Vec<ColocationIdx>, added: &[ColocationIdx]) {
+    pub(crate) fn join_with_this(&self, list: &mut Vec<ColocationIdx>, added: &[ColocationIdx]) {
         if list.is_empty() {
             list.extend_from_slice(added);
         } else if let Some(first) = added.first() {
@@ -106,7 +106,7 @@ impl Plan {
     }
 
     /// Everything that must run where a resource runs; the last found comes first.
-    pub(super) fn colocated_resources(&self, rsc: RscIdx, origin: RscIdx, found: &mut Vec<RscIdx>) {
+    pub(crate) fn colocated_resources(&self, rsc: RscIdx, origin: RscIdx, found: &mut Vec<RscIdx>) {
         if self[rsc].kind() == Kind::Group {
             let in_clone =
                 self[rsc].parent.is_some_and(|parent| self[parent].kind() == Kind::Clone);

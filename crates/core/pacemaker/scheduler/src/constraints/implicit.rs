@@ -7,7 +7,7 @@ use sched_model::reasons::Cause;
 use sched_model::resource::Replica;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
-use crate::placement::instances::instance_number;
+use crate::assignment::instances::instance_number;
 use crate::plan::Plan;
 
 const GRAPHED_FIRST: Relation = Relation::THEN_IMPLIES_FIRST_GRAPHED;

@@ -7,12 +7,12 @@ use sansio::mutant;
 use sched_model::node_table::{Entry, NodeTable};
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
 
-use super::causes;
+use crate::causes;
 use crate::plan::Plan;
 
 impl Plan {
     /// The entry that a node has for what an instance belongs to.
-    pub(super) fn top_entry(&self, instance: RscIdx, node: NodeIdx) -> Option<&Entry> {
+    pub(crate) fn top_entry(&self, instance: RscIdx, node: NodeIdx) -> Option<&Entry> {
         let top = self[instance].parent.unwrap_or(instance);
         self[top].allowed.get(node)
     }

@@ -5,7 +5,7 @@ use sched_model::resource::Replica;
 use sched_model::sort::merge_sort;
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
 
-use super::causes;
+use crate::causes;
 use crate::plan::{ColocationIdx, Plan};
 
 impl Plan {

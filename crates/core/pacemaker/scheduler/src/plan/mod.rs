@@ -1,5 +1,12 @@
 //! The plan in the making: the cluster, and a table for each kind of relation.
 
+mod constraints;
+mod dot;
+mod reach;
+
+pub use self::constraints::{ConfiguredColocation, ConfiguredLocation};
+pub use self::reach::Reach;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -16,12 +23,12 @@ use sched_model::{ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx}
 
 use transition::Graph;
 
-use crate::actions::notify::CloneNotes;
 use crate::actions::recurring::UnpromotedOp;
+use crate::assignment::group_tail::GroupTail;
+use crate::assignment::walks::Walks;
 use crate::graph::{Draft, Words};
+use crate::notifications::CloneNotes;
 use crate::ordering::{Blocking, MemberTallies, TrackedInputs};
-use crate::placement::group_tail::GroupTail;
-use crate::placement::walks::Walks;
 use crate::revision::{self, Blocked, Exclusions};
 use crate::settling;
 

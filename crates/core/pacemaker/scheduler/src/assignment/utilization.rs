@@ -9,7 +9,7 @@ use sched_model::node::Capacity;
 use sched_model::options::Placement;
 use sched_model::{Kind, NodeIdx, RscFlags, RscIdx};
 
-use super::causes;
+use crate::causes;
 use crate::plan::{Plan, Told};
 
 fn amount(capacity: &Capacity, name: &str) -> i32 {
@@ -32,7 +32,7 @@ fn take(capacity: &mut Capacity, what: &Capacity) {
 
 impl Plan {
     /// Which of two nodes has more left; the one with more comes first.
-    pub(super) fn compare_capacities(&self, one: NodeIdx, two: NodeIdx) -> Ordering {
+    pub(crate) fn compare_capacities(&self, one: NodeIdx, two: NodeIdx) -> Ordering {
         let (one, two) = (&self[one].capacity, &self[two].capacity);
         let mut balance = 0;
         for (name, value) in one {
@@ -161,7 +161,7 @@ impl Plan {
     }
 
     /// Tells what all nodes have left.
-    pub(super) fn tell_capacities(&mut self, when: &'static str) {
+    pub(crate) fn tell_capacities(&mut self, when: &'static str) {
         if !self.telling.utilization {
             return;
         }

@@ -130,7 +130,7 @@ impl Plan {
     }
 
     /// Colocations in which a group, or a member for it, is depended on.
-    pub(super) fn with_group(&self, group: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
+    pub(crate) fn with_group(&self, group: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
         let Some(last) = self[group].children.last().copied() else { return };
         if whose != group && whose != last {
             return;
@@ -149,7 +149,7 @@ impl Plan {
     }
 
     /// Colocations in which a group, or a member for it, depends on something.
-    pub(super) fn group_with(&self, group: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
+    pub(crate) fn group_with(&self, group: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
         let Some(first) = self[group].children.first().copied() else { return };
         if whose == group || whose == first {
             self.join_this_with(list, &self.of[group.at()].this_with);

@@ -10,7 +10,7 @@ use sched_model::role::NoQuorum;
 use sched_model::sort::merge_sort;
 use sched_model::{NodeIdx, Role, RscFlags, RscIdx, Whence};
 
-use super::causes;
+use crate::causes;
 use crate::plan::{Colocation, ColocationIdx, Plan, Told};
 
 /// A promotion score, and whether an attribute gave it.

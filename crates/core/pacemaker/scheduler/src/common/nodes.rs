@@ -8,7 +8,7 @@ use sched_model::options::Placement;
 use sched_model::sort::merge_sort;
 use sched_model::{NodeIdx, RscIdx};
 
-use super::colocation::Gather;
+use crate::assignment::colocation::Gather;
 use crate::plan::Plan;
 
 impl Plan {
@@ -23,7 +23,7 @@ impl Plan {
     }
 
     /// The most preferred node of a table: the first of [`Plan::preferred_nodes`].
-    pub(super) fn best_node(&self, table: &NodeTable, active: Option<NodeIdx>) -> Option<NodeIdx> {
+    pub(crate) fn best_node(&self, table: &NodeTable, active: Option<NodeIdx>) -> Option<NodeIdx> {
         if self.options.placement == Placement::Balanced {
             // Capacities have no order that holds for more than two nodes.
             return self.preferred_nodes(table, active).first().copied();
@@ -58,7 +58,7 @@ impl Plan {
     }
 
     /// Sorts resources for placement with regard to utilization.
-    pub(super) fn sort_resources(&mut self) {
+    pub(crate) fn sort_resources(&mut self) {
         let order = self.node_order.clone();
         let score = |plan: &Self, node: NodeIdx| plan[node].score;
         let nodes = merge_sort(&order, &mut |a, b| {

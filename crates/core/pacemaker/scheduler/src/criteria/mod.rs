@@ -8,7 +8,7 @@ use sched_model::options::Placement;
 use sched_model::role::Discovery;
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 
-use super::causes;
+use crate::causes;
 use crate::plan::Plan;
 
 impl Plan {
@@ -122,7 +122,7 @@ impl Plan {
     }
 
     /// Applies a location with other scores.
-    pub(super) fn apply_location_nodes(
+    pub(crate) fn apply_location_nodes(
         &mut self,
         rsc: RscIdx,
         location: usize,

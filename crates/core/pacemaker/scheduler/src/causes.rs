@@ -15,12 +15,12 @@ pub(crate) fn lineage(cluster: &Cluster, rsc: RscIdx) -> impl Iterator<Item = Rs
 }
 
 /// Where a resource runs.
-pub(super) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cause {
+pub(crate) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cause {
     Cause::new("stickiness", format!("resource-stickiness={stickiness}")).of(cluster, rsc)
 }
 
 /// What failed too often.
-pub(super) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
+pub(crate) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
     let threshold = cluster[rsc].migration_threshold;
     let name = &cluster[node].name;
     let known = cluster.last_failure_cause(rsc, node);
@@ -48,7 +48,7 @@ pub(super) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
 }
 
 /// The node that a resource waits for.
-pub(super) fn lock(cluster: &Cluster, rsc: RscIdx, lock: NodeIdx) -> Cause {
+pub(crate) fn lock(cluster: &Cluster, rsc: RscIdx, lock: NodeIdx) -> Cause {
     let (id, name) = (&cluster[rsc].def.id, &cluster[lock].name);
     let text = format!("it is locked to {name} until that node rejoins (shutdown-lock)");
     let remedy = format!("To release the lock, run `crm_resource --refresh -r {id} -N {name}`.");
@@ -56,19 +56,19 @@ pub(super) fn lock(cluster: &Cluster, rsc: RscIdx, lock: NodeIdx) -> Cause {
 }
 
 /// Each replica of a bundle has its own node.
-pub(super) fn bundle(cluster: &Cluster, bundle: RscIdx) -> Cause {
+pub(crate) fn bundle(cluster: &Cluster, bundle: RscIdx) -> Cause {
     let text = format!("each replica of bundle {} runs its own instance", cluster[bundle].id);
     Cause::new("bundle", text).of(cluster, bundle)
 }
 
 /// There are enough instances.
-pub(super) fn enough(cluster: &Cluster, collective: RscIdx) -> Cause {
+pub(crate) fn enough(cluster: &Cluster, collective: RscIdx) -> Cause {
     let text = format!("{} already has all its instances", cluster[collective].id);
     Cause::new("instances", text).of(cluster, collective)
 }
 
 /// A node has less free capacity than `needed`.
-pub(super) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, needed: &Capacity) -> Cause {
+pub(crate) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, needed: &Capacity) -> Cause {
     let amounts: Vec<String> = needed.iter().map(|(name, n)| format!("{name}={n}")).collect();
     let is_alone = *needed == cluster[rsc].utilization;
     let subject = if is_alone { "it needs" } else { "it and its colocated resources need" };
@@ -79,13 +79,13 @@ pub(super) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, needed: &C
 }
 
 /// An instance's promotion score.
-pub(super) fn promotion(cluster: &Cluster, instance: RscIdx) -> Cause {
+pub(crate) fn promotion(cluster: &Cluster, instance: RscIdx) -> Cause {
     let text = format!("the promotion score of {}", cluster[instance].id);
     Cause::new("promotion", text).of(cluster, instance)
 }
 
 /// A resource is to be stopped.
-pub(super) fn stopped(cluster: &Cluster, rsc: RscIdx) -> Cause {
+pub(crate) fn stopped(cluster: &Cluster, rsc: RscIdx) -> Cause {
     if let Some(cause) = target_role(cluster, rsc, Role::Stopped) {
         return cause;
     }
@@ -129,7 +129,7 @@ fn set_meta(goal: &str, id: &str, name: &str, value: &str) -> String {
 }
 
 /// All resources are to be stopped.
-pub(super) fn stop_all(cluster: &Cluster) -> Cause {
+pub(crate) fn stop_all(cluster: &Cluster) -> Cause {
     let remedy = "To start resources, run `crm_attribute --name stop-all-resources --delete`.";
     option(cluster, "stop-all-resources").with_remedy(remedy)
 }
@@ -250,7 +250,7 @@ pub(crate) fn option(cluster: &Cluster, name: &str) -> Cause {
 impl Plan {
     /// Says that what follows is for a colocation.
     #[inline]
-    pub(super) fn because_of_colocation(&mut self, index: ColocationIdx) {
+    pub(crate) fn because_of_colocation(&mut self, index: ColocationIdx) {
         if self.reasons.is_some() {
             let cause = self.colocation_cause(index);
             self.because(|_| cause);
@@ -281,7 +281,7 @@ impl Plan {
     }
 
     /// What a location says.
-    pub(super) fn location_cause(&self, location: usize) -> Cause {
+    pub(crate) fn location_cause(&self, location: usize) -> Cause {
         let location = &self.locations[location];
         let Some(source) = location.source else {
             let mut cause = Cause::new("health", "node health")
@@ -322,7 +322,7 @@ impl Plan {
     }
 
     /// A resource is to run only where a location says so.
-    pub(super) fn exclusive_cause(&self, rsc: RscIdx) -> Cause {
+    pub(crate) fn exclusive_cause(&self, rsc: RscIdx) -> Cause {
         let text = "it can run only on nodes with resource-discovery=exclusive";
         let top = self.uber_parent(rsc);
         let of = self.locations.iter().filter(|location| {
@@ -334,7 +334,7 @@ impl Plan {
     }
 
     /// An instance cannot be on a node.
-    pub(super) fn no_instance_cause(&self, instance: RscIdx, node: NodeIdx) -> Cause {
+    pub(crate) fn no_instance_cause(&self, instance: RscIdx, node: NodeIdx) -> Cause {
         let top = self[instance].parent.unwrap_or(instance);
         let (id, name) = (&self[top].id, &self[node].name);
         if !self.is_available(node) {

@@ -1,0 +1,3 @@
+//! Operations on the cluster model that several phases share.
+
+mod nodes;

@@ -1,0 +1,160 @@
+//! Constraints: what the configuration says of where and in which order.
+
+mod colocation;
+mod location;
+mod order;
+mod sets;
+mod ticket;
+
+use std::sync::Arc;
+
+use sched_model::rules::applies;
+use sched_model::{RscFlags, RscIdx};
+
+use ha_xml::NodeRef;
+use sched_model::report::Kind;
+
+use crate::plan::Plan;
+
+const PLACE: &str = "pcmk__unpack_constraints";
+
+impl Plan {
+    /// Reads all constraints.
+    pub(crate) fn unpack_constraints(&mut self) {
+        let document = Arc::clone(&self.document);
+        let section = document.root().child("configuration").and_then(|c| c.child("constraints"));
+        let constraints = section.into_iter().flat_map(ha_xml::NodeRef::elements);
+        for constraint in constraints {
+            let Some(id) = constraint.attr("id").filter(|id| !id.is_empty()) else {
+                let text = format!("Ignoring <{}> constraint without id", constraint.name());
+                self.reports.config_error(PLACE, text);
+                continue;
+            };
+            let facts = self.facts();
+            let lifetime =
+                constraint.child("lifetime").filter(|_| !self.feature_set.has_schema_4_0());
+            if lifetime.is_some() {
+                let text = format!(
+                    "Support for 'lifetime' element (in {id}) is deprecated and will be dropped in \
+                     a later release"
+                );
+                self.reports.tolerated_warning(PLACE, text);
+            }
+            if lifetime.is_some_and(|lifetime| !applies(lifetime, &facts)) {
+                continue;
+            }
+            match constraint.name() {
+                "rsc_order" => self.unpack_order(constraint),
+                "rsc_colocation" => self.unpack_colocation(constraint),
+                "rsc_location" => self.unpack_location(constraint),
+                "rsc_ticket" => self.unpack_ticket(constraint),
+                other => {
+                    let text = format!("Unsupported constraint type: {other}");
+                    self.reports.config_error(PLACE, text);
+                }
+            }
+        }
+    }
+
+    /// A constraint names something that is not there, or is neither a template nor a tag
+    /// with resources.
+    fn no_such(&self, place: &'static str, constraint: NodeRef<'_>, name: &str) {
+        self.no_such_name(name);
+        let id = constraint.attr("id").unwrap_or_default();
+        let text =
+            format!("Ignoring constraint '{id}' because '{name}' is not a valid resource or tag");
+        self.reports.config_error(place, text);
+    }
+
+    fn no_such_name(&self, name: &str) {
+        const PLACE: &str = "find_constraint_tag";
+        let text = if self.templates.contains_key(name) {
+            format!("No resource is derived from template '{name}'")
+        } else if self.tags.contains_key(name) {
+            format!("No resource is tagged with '{name}'")
+        } else {
+            let text = format!("No resource, template, or tag named '{name}'");
+            return self.reports.config_warning(PLACE, text);
+        };
+        self.reports.notice(PLACE, text);
+    }
+
+    /// The resource on one side of a constraint, or the instance of a clone that old
+    /// constraints name.
+    fn side(
+        &self,
+        xml: NodeRef<'_>,
+        place: &'static str,
+        (name, instance): (&str, &str),
+        missing: Kind,
+    ) -> Option<RscIdx> {
+        let id = xml.attr("id").unwrap_or_default();
+        let complain = |kind: Kind, why: String| {
+            let text = format!("Ignoring constraint '{id}' {why}");
+            match kind {
+                Kind::ConfigWarning => self.reports.config_warning(place, text),
+                _ => self.reports.config_error(place, text),
+            }
+        };
+        let Some(named) = xml.attr(name) else {
+            complain(Kind::ConfigError, format!("without {name}"));
+            return None;
+        };
+        let Some(rsc) = self.constrained(named) else {
+            complain(missing, format!("because resource '{named}' does not exist"));
+            return None;
+        };
+        let Some(number) = xml.attr(instance) else { return Some(rsc) };
+        if self.feature_set.has_schema_4_0() {
+            let text = format!("Ignoring {instance} in constraint '{id}': Pacemaker 3 removed it");
+            self.reports.tolerated_warning(place, text);
+            return Some(rsc);
+        }
+        if self[rsc].kind() != sched_model::Kind::Clone {
+            let why = format!(
+                "because resource '{named}' is not a clone but instance '{number}' was requested"
+            );
+            complain(Kind::ConfigError, why);
+            return None;
+        }
+        let found = self.instance(rsc, number);
+        if found.is_none() {
+            let why = format!("because resource '{named}' does not have an instance '{number}'");
+            complain(Kind::ConfigWarning, why);
+        }
+        found
+    }
+
+    /// The resource that a constraint names; by an instance's history, its clone.
+    pub(crate) fn constrained(&self, name: &str) -> Option<RscIdx> {
+        let rsc = self.find(name)?;
+        Some(if &*self[rsc].id == name { rsc } else { self.uber_parent(rsc) })
+    }
+
+    /// What a template or a tag stands for.
+    fn stands_for(&self, name: &str) -> Option<Vec<Arc<str>>> {
+        let listed = match self.templates.get(name) {
+            Some(made_of) => made_of,
+            None => self.tags.get(name)?,
+        };
+        (!listed.is_empty()).then(|| listed.clone())
+    }
+
+    /// An instance of a clone by its number, as old constraints name it.
+    fn instance(&self, clone: RscIdx, number: &str) -> Option<RscIdx> {
+        let base = &self[clone].def.children.first()?.id;
+        let name = format!("{base}:{number}");
+        let inside = |rsc: &RscIdx| *rsc == clone || self.is_inside(*rsc, clone);
+        self.find(&name).filter(inside)
+    }
+
+    /// Whether failures of a resource move what it is colocated with.
+    fn influences(&self, id: &str, rsc: RscIdx, word: Option<&str>) -> bool {
+        let said = word.and_then(pcmk_types::boolean::parse_boolean);
+        if word.is_some() && said.is_none() {
+            let text = format!("Constraint '{id}' has invalid value for influence (using default)");
+            self.reports.config_error("unpack_influence", text);
+        }
+        said.unwrap_or_else(|| self[rsc].is(RscFlags::CRITICAL))
+    }
+}
