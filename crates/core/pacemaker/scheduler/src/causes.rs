@@ -1,5 +1,6 @@
 //! The causes of score changes and refusals: their wording, origins and remedies.
 
+use cib_status::Hold;
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::{INFINITY, parse_score};
 use sched_model::node::Capacity;
@@ -7,12 +8,8 @@ use sched_model::reasons::Cause;
 use sched_model::role::{Discovery, MultiplyActive};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
-use crate::plan::{ColocationIdx, Plan};
-
-/// A resource and those that contain it, from the inside out.
-pub(crate) fn lineage(cluster: &Cluster, rsc: RscIdx) -> impl Iterator<Item = RscIdx> {
-    std::iter::successors(Some(rsc), move |rsc| cluster[*rsc].parent)
-}
+use crate::common::resources::{lineage, top_entry};
+use crate::constraints::{ColocationIdx, Colocations, Location, Locations};
 
 /// Where a resource runs.
 pub(crate) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cause {
@@ -247,104 +244,103 @@ pub(crate) fn option(cluster: &Cluster, name: &str) -> Cause {
     }
 }
 
-impl Plan {
-    /// Says that what follows is for a colocation.
-    #[inline]
-    pub(crate) fn because_of_colocation(&mut self, index: ColocationIdx) {
-        if self.reasons.is_some() {
-            let cause = self.colocation_cause(index);
-            self.because(|_| cause);
+pub(crate) fn colocation_cause(
+    cluster: &Cluster,
+    colocations: &Colocations,
+    index: ColocationIdx,
+) -> Cause {
+    let colocation = &colocations[index];
+    let (dependent, primary) = (&cluster[colocation.dependent], &cluster[colocation.primary]);
+    let relation = if colocation.score < 0 { "away from" } else { "with" };
+    let pair = format!("{} {relation} {}", dependent.id, primary.id);
+    let id = colocation.source.and_then(|source| cluster.document.node(source).attr("id"));
+    let cause = match id {
+        Some(id) => {
+            Cause::new("colocation", format!("colocation constraint {id} ({pair})")).from(id)
         }
-    }
-
-    fn colocation_cause(&self, index: ColocationIdx) -> Cause {
-        let colocation = &self.colocations[index];
-        let (dependent, primary) = (&self[colocation.dependent], &self[colocation.primary]);
-        let relation = if colocation.score < 0 { "away from" } else { "with" };
-        let pair = format!("{} {relation} {}", dependent.id, primary.id);
-        let id = colocation.source.and_then(|source| self.document.node(source).attr("id"));
-        let cause = match id {
-            Some(id) => {
-                Cause::new("colocation", format!("colocation constraint {id} ({pair})")).from(id)
-            }
-            None => {
-                let parent = dependent.parent.filter(|parent| primary.parent == Some(*parent));
-                let text = match parent.filter(|parent| self[*parent].as_group().is_some()) {
-                    Some(group) => format!("group {} ({pair})", self[group].def.id),
-                    None => format!("the implicit colocation of {pair}"),
-                };
-                let cause = Cause::new("together", text);
-                cause.of(self, colocation.dependent).of(self, colocation.primary)
-            }
-        };
-        Cause { colocation: Some(index), ..cause }
-    }
-
-    /// What a location says.
-    pub(crate) fn location_cause(&self, location: usize) -> Cause {
-        let location = &self.locations[location];
-        let Some(source) = location.source else {
-            let mut cause = Cause::new("health", "node health")
-                .with_remedy("Check the #health attributes with `crm_mon -1 -A`.");
-            for (node, _) in &location.nodes {
-                cause = cause.at(self, *node);
-            }
-            return cause;
-        };
-        let source = self.document.node(source);
-        let id = source.attr("id").unwrap_or_default();
-        // A rule on a node attribute, such as ping's, usually reacts to a fault as intended.
-        let expressions = source.descendants().filter(|element| element.is("expression"));
-        let mut attributes = expressions.filter_map(|expression| expression.attr("attribute"));
-        let attribute = attributes.find(|name| !name.starts_with('#'));
-        let remedy = |constraint: &str| {
-            if constraint.starts_with("cli-ban-") || constraint.starts_with("cli-prefer-") {
-                let rsc = &self[location.rsc].def.id;
-                format!("To undo the move or ban, run `crm_resource --clear -r {rsc}`.")
-            } else if let Some(name) = attribute {
-                format!("Check the node attribute {name} with `crm_mon -1 -A`, or change the rule.")
-            } else {
-                "To lift the restriction, change or remove the location constraint.".to_owned()
-            }
-        };
-        if !source.is("rule") {
-            let cause = Cause::new("location", format!("location constraint {id}"));
-            return cause.from(id).with_remedy(remedy(id));
+        None => {
+            let parent = dependent.parent.filter(|parent| primary.parent == Some(*parent));
+            let text = match parent.filter(|parent| cluster[*parent].as_group().is_some()) {
+                Some(group) => format!("group {} ({pair})", cluster[group].def.id),
+                None => format!("the implicit colocation of {pair}"),
+            };
+            let cause = Cause::new("together", text);
+            cause.of(cluster, colocation.dependent).of(cluster, colocation.primary)
         }
-        let constraint = source.parent().filter(|parent| parent.is("rsc_location"));
-        match constraint.and_then(|constraint| constraint.attr("id")) {
-            Some(constraint) => {
-                let text = format!("rule {id} of location constraint {constraint}");
-                Cause::new("rule", text).from(id).from(constraint).with_remedy(remedy(constraint))
-            }
-            None => Cause::new("rule", format!("rule {id}")).from(id).with_remedy(remedy(id)),
-        }
-    }
+    };
+    Cause { colocation: Some(index), ..cause }
+}
 
-    /// A resource is to run only where a location says so.
-    pub(crate) fn exclusive_cause(&self, rsc: RscIdx) -> Cause {
-        let text = "it can run only on nodes with resource-discovery=exclusive";
-        let top = self.uber_parent(rsc);
-        let of = self.locations.iter().filter(|location| {
-            location.discovery == Discovery::Exclusive
-                && (location.rsc == rsc || location.rsc == top)
-        });
-        let ids = of.filter_map(|location| self.document.node(location.source?).attr("id"));
-        ids.fold(Cause::new("exclusive", text).of(self, rsc), Cause::from)
-    }
-
-    /// An instance cannot be on a node.
-    pub(crate) fn no_instance_cause(&self, instance: RscIdx, node: NodeIdx) -> Cause {
-        let top = self[instance].parent.unwrap_or(instance);
-        let (id, name) = (&self[top].id, &self[node].name);
-        if !self.is_available(node) {
-            return unavailable(self, node);
+/// What a location says.
+pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
+    let Some(source) = location.source else {
+        let mut cause = Cause::new("health", "node health")
+            .with_remedy("Check the #health attributes with `crm_mon -1 -A`.");
+        for (node, _) in &location.nodes {
+            cause = cause.at(cluster, *node);
         }
-        let cause = |text: String| Cause::new("instances", text).of(self, top);
-        if self.top_entry(instance, node).is_none_or(|entry| entry.score < 0) {
-            Cause { is_derived: true, ..cause(format!("{id} cannot run on {name}")) }
+        return cause;
+    };
+    let source = cluster.document.node(source);
+    let id = source.attr("id").unwrap_or_default();
+    // A rule on a node attribute, such as ping's, usually reacts to a fault as intended.
+    let expressions = source.descendants().filter(|element| element.is("expression"));
+    let mut attributes = expressions.filter_map(|expression| expression.attr("attribute"));
+    let attribute = attributes.find(|name| !name.starts_with('#'));
+    let remedy = |constraint: &str| {
+        if constraint.starts_with("cli-ban-") || constraint.starts_with("cli-prefer-") {
+            let rsc = &cluster[location.rsc].def.id;
+            format!("To undo the move or ban, run `crm_resource --clear -r {rsc}`.")
+        } else if let Some(name) = attribute {
+            format!("Check the node attribute {name} with `crm_mon -1 -A`, or change the rule.")
         } else {
-            Cause { takes_nodes: true, ..cause(format!("{id} has reached its instance limit")) }
+            "To lift the restriction, change or remove the location constraint.".to_owned()
         }
+    };
+    if !source.is("rule") {
+        let cause = Cause::new("location", format!("location constraint {id}"));
+        return cause.from(id).with_remedy(remedy(id));
+    }
+    let constraint = source.parent().filter(|parent| parent.is("rsc_location"));
+    match constraint.and_then(|constraint| constraint.attr("id")) {
+        Some(constraint) => {
+            let text = format!("rule {id} of location constraint {constraint}");
+            Cause::new("rule", text).from(id).from(constraint).with_remedy(remedy(constraint))
+        }
+        None => Cause::new("rule", format!("rule {id}")).from(id).with_remedy(remedy(id)),
+    }
+}
+
+/// A resource is to run only where a location says so.
+pub(crate) fn exclusive_cause(cluster: &Cluster, locations: &Locations, rsc: RscIdx) -> Cause {
+    let text = "it can run only on nodes with resource-discovery=exclusive";
+    let top = cluster.uber_parent(rsc);
+    let of = locations.iter().filter(|location| {
+        location.discovery == Discovery::Exclusive && (location.rsc == rsc || location.rsc == top)
+    });
+    let ids = of.filter_map(|location| cluster.document.node(location.source?).attr("id"));
+    ids.fold(Cause::new("exclusive", text).of(cluster, rsc), Cause::from)
+}
+
+/// An instance cannot be on a node.
+pub(crate) fn no_instance_cause(cluster: &Cluster, instance: RscIdx, node: NodeIdx) -> Cause {
+    let top = cluster[instance].parent.unwrap_or(instance);
+    let (id, name) = (&cluster[top].id, &cluster[node].name);
+    if !cluster.is_available(node) {
+        return unavailable(cluster, node);
+    }
+    let cause = |text: String| Cause::new("instances", text).of(cluster, top);
+    if top_entry(cluster, instance, node).is_none_or(|entry| entry.score < 0) {
+        Cause { is_derived: true, ..cause(format!("{id} cannot run on {name}")) }
+    } else {
+        Cause { takes_nodes: true, ..cause(format!("{id} has reached its instance limit")) }
+    }
+}
+
+pub(crate) fn cause_of(cluster: &Cluster, hold: &Hold) -> Cause {
+    let cause = Cause::new("hold", &*hold.reason).with_remedy(&*hold.remedy);
+    match cluster.node_named(&hold.node) {
+        Some(node) => cause.at(cluster, node),
+        None => cause,
     }
 }

@@ -23,19 +23,23 @@ mod criteria;
 mod detail_log;
 mod explain;
 mod graph;
-mod kinds;
+
+mod exclusions;
 mod notifications;
 mod ordering;
+mod phases;
 mod plan;
 mod revision;
+mod schedule;
+mod score_log;
 mod settling;
 
 pub use changes::{Change, NodeChange};
 pub use explain::{
     ActionReport, Explanation, FenceReport, NO_ACTION, NodeReport, ResourceReport, Summary,
 };
-pub use plan::{ConfiguredColocation, ConfiguredLocation, Reach};
-pub use plan::{Plan, Telling, Told};
+pub use plan::{ConfiguredColocation, ConfiguredLocation, Plan, Reach};
+pub use score_log::{Telling, Told};
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[

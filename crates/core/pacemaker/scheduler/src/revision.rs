@@ -3,47 +3,25 @@
 //! Placement comes before ordering, so it assigns resources that an order then blocks. Such a
 //! resource would take capacity, and attract or repel its dependents, without ever running.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
-use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::options::Placement;
-use sched_model::reasons::Cause;
-use sched_model::role::MultiplyActive;
-use sched_model::{
-    ActionFlags, ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
-};
+use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, Role, RscFlags, RscIdx, Whence};
 
-use crate::plan::{Plan, Telling};
-use crate::settling::Layout;
+use crate::assignment::interleave::missing_partner;
+use crate::common::graph_filter::belongs_in_graph;
+use crate::common::resources::primitives;
+use crate::exclusions::{Blocked, Forbidden, Layout, Prerequisite};
+use crate::phases;
+use crate::plan::Plan;
+use crate::score_log::Telling;
 
 /// A resource that is kept off one node may be assigned to the next, and be blocked there too.
 const MAX_REVISIONS: usize = 8;
-
-/// A top-level resource, and the role that an order requires of it.
-type Prerequisite = (RscIdx, Role);
-/// An instance or a primitive, the node that it was assigned to, and what it lacks there.
-pub(crate) type Blocked = (RscIdx, NodeIdx, Prerequisite);
-
-/// What an earlier plan for the same input has shown to be impossible.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Exclusions {
-    /// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
-    blocked: BTreeMap<(Arc<str>, NodeIdx), Prerequisite>,
-    /// The top-level resources that had kept their own prerequisites from running.
-    deferred: BTreeSet<RscIdx>,
-    /// The primitives whose interrupted migration cannot continue.
-    unmigratable: BTreeSet<RscIdx>,
-    /// The only nodes for the primitives that the next transition would move again (SCHED-52).
-    pins: Layout,
-    /// The primitives with `multiple-active=stop_unexpected` that an order restarts.
-    restarted: BTreeSet<RscIdx>,
-    /// By key and node, the starts and promotions that the graph has left out, with the reason.
-    unreachable: BTreeMap<(Arc<str>, Option<NodeIdx>), Option<String>>,
-}
 
 /// Whether a plan for this cluster could need a revision.
 pub(crate) fn is_possible(cluster: &Cluster) -> bool {
@@ -60,8 +38,8 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
 
 /// The first plan is upstream's. It stands unless the revised one has other actions.
 pub(crate) fn plan(cluster: &Cluster, telling: Telling, pins: &Layout) -> Plan {
-    let mut exclusions = Exclusions { pins: pins.clone(), ..Exclusions::default() };
-    let first = Plan::make_with(cluster.clone(), telling, &exclusions);
+    let mut exclusions = Forbidden { pins: pins.clone(), ..Forbidden::default() };
+    let first = phases::run(cluster.clone(), telling, &exclusions);
     if !is_possible(cluster) {
         return first;
     }
@@ -72,55 +50,15 @@ pub(crate) fn plan(cluster: &Cluster, telling: Telling, pins: &Layout) -> Plan {
         if exclusions == known {
             break;
         }
-        revised = Some(Plan::make_with(cluster.clone(), telling, &exclusions));
+        revised = Some(phases::run(cluster.clone(), telling, &exclusions));
     }
     revised.filter(|revised| revised.real_actions() != first.real_actions()).unwrap_or(first)
 }
 
 impl Plan {
-    pub(crate) fn apply_exclusions(&mut self, exclusions: &Exclusions) {
-        for rsc in &exclusions.unmigratable {
-            self[*rsc].flags.clear(RscFlags::MIGRATABLE);
-        }
-        for rsc in &exclusions.restarted {
-            self[*rsc].multiply_active = MultiplyActive::Restart;
-        }
-        self.apply_pins(&exclusions.pins);
-        self.deferred.clone_from(&exclusions.deferred);
-        if exclusions.blocked.is_empty() {
-            return;
-        }
-        for rsc in self.primitives() {
-            for node in self.node_order.clone() {
-                let key = (Arc::clone(&self[rsc].def.id), node);
-                let Some(&(first, _)) = exclusions.blocked.get(&key) else { continue };
-                self.because(|cluster| {
-                    let id = &cluster[first].id;
-                    let text = format!("it is ordered after {id}, which lacks the required role");
-                    Cause::new("order", text).of(cluster, first).depending_on(Some(first))
-                });
-                self.add_score(rsc, node, -INFINITY);
-            }
-        }
-    }
-
-    /// Blocks these actions before the orders are evaluated, so that no instance is notified of
-    /// them, and no monitor waits for that notification.
-    pub(crate) fn block_unreachable(&mut self, exclusions: &Exclusions) {
-        for at in self.actions.latest_first().filter(|_| !exclusions.unreachable.is_empty()) {
-            let action = &mut self.actions[at];
-            if let Some(reason) =
-                exclusions.unreachable.get(&(Arc::clone(&action.key), action.node))
-            {
-                action.flags.clear(ActionFlags::RUNNABLE);
-                action.because(reason.as_deref(), false);
-            }
-        }
-    }
-
     /// Lifts the bans that this plan no longer justifies. Each resource gets one such chance, in
     /// which it is assigned last and influences no other.
-    fn readmit(&self, exclusions: &mut Exclusions) {
+    fn readmit(&self, exclusions: &mut Forbidden) {
         let mut readmitted = BTreeSet::new();
         exclusions.blocked.retain(|(id, node), (first, role)| {
             let top = self.first_made.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
@@ -130,7 +68,7 @@ impl Plan {
                     self.location(*instance, Whence::Assigned) == Some(*node)
                         && self.will_have_role(*instance, *role)
                 };
-                !self.deferred.contains(top)
+                !exclusions.deferred.contains(top)
                     && self.will_have_role(*first, *role)
                     && (!is_paired || self[*first].children.iter().any(serves))
             });
@@ -140,9 +78,9 @@ impl Plan {
         exclusions.deferred.extend(readmitted);
     }
 
-    fn find_exclusions(&self, exclusions: &mut Exclusions) {
+    fn find_exclusions(&self, exclusions: &mut Forbidden) {
         self.readmit(exclusions);
-        for action in self.dropped.iter().map(|at| &self.actions[*at]) {
+        for action in self.diagnostics.dropped.iter().map(|at| &self.actions[*at]) {
             let is_new = action.rsc.is_some_and(|rsc| {
                 self[self.uber_parent(rsc)].is(RscFlags::NOTIFY)
                     && self[rsc].children.is_empty()
@@ -152,12 +90,13 @@ impl Plan {
             let key = (Arc::clone(&action.key), action.node);
             exclusions.unreachable.extend(is_new.then(|| (key, action.reason.clone())));
         }
-        let primitives = self.primitives().into_iter();
-        exclusions.unmigratable.extend(primitives.filter(|rsc| self.abandons_migration(*rsc)));
-        let primitives = self.primitives().into_iter();
-        exclusions.restarted.extend(primitives.filter(|rsc| self.spares_restarted_instance(*rsc)));
-        let mut blocked = [self.unpaired.clone(), self.without_partner_role()].concat();
-        let is_felt = self.options.placement != Placement::Default || !self.colocations.is_empty();
+        let all = primitives(self).into_iter();
+        exclusions.unmigratable.extend(all.filter(|rsc| self.abandons_migration(*rsc)));
+        let all = primitives(self).into_iter();
+        exclusions.restarted.extend(all.filter(|rsc| self.spares_restarted_instance(*rsc)));
+        let mut blocked = [self.diagnostics.unpaired.clone(), self.without_partner_role()].concat();
+        let is_felt = self.options.placement != Placement::Default
+            || !self.constraints.colocations.is_empty();
         if is_felt && !mutant::active("SCHED-39/weaken") {
             blocked.extend(self.blocked_by_orders());
         }
@@ -177,7 +116,7 @@ impl Plan {
         let target = self[rsc].partial_target;
         let start = target.and_then(|node| self.latest_action(rsc, &Task::Start, Some(node)));
         start.is_some_and(|at| {
-            self.belongs_in_graph(at) && !self.actions[at].is(ActionFlags::PSEUDO)
+            belongs_in_graph(self, at) && !self.actions[at].is(ActionFlags::PSEUDO)
         })
     }
 
@@ -209,7 +148,11 @@ impl Plan {
         let blocked = instances.filter_map(|(clone, instance)| {
             let rsc = self.first_primitive(instance).filter(|rsc| self.ends_up_stopped(*rsc))?;
             let node = self[rsc].assigned_node()?;
-            Some((rsc, node, self.missing_partner(clone, &Task::Start, node)?))
+            Some((
+                rsc,
+                node,
+                missing_partner(self, &self.constraints.orderings, clone, &Task::Start, node)?,
+            ))
         });
         blocked.collect()
     }
@@ -273,20 +216,12 @@ impl Plan {
         let stop = self.latest_action(rsc, &Task::Stop, None);
         self[rsc].children.is_empty()
             && self[rsc].is(RscFlags::MANAGED)
-            && (self[rsc].running_on.is_empty() || stop.is_some_and(|it| self.belongs_in_graph(it)))
+            && (self[rsc].running_on.is_empty()
+                || stop.is_some_and(|it| belongs_in_graph(self, it)))
     }
 
     fn first_primitive(&self, rsc: RscIdx) -> Option<RscIdx> {
         std::iter::successors(Some(rsc), |it| self[*it].children.first().copied()).last()
-    }
-
-    pub(crate) fn primitives(&self) -> Vec<RscIdx> {
-        let (mut open, mut found) = (self.top.clone(), Vec::new());
-        while let Some(rsc) = open.pop() {
-            open.extend(&self[rsc].children);
-            found.extend(self[rsc].children.is_empty().then_some(rsc));
-        }
-        found
     }
 
     fn real_actions(&self) -> BTreeSet<(&str, &str)> {

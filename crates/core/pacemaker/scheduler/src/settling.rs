@@ -3,7 +3,7 @@
 //! With capacities or optional colocations, a resource's best node can depend on where it and
 //! others are active. One transition's result is then moved again by the next, sometimes forever.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pcmk_types::Task;
@@ -11,17 +11,16 @@ use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::history::NodeState;
 use sched_model::options::Placement;
-use sched_model::reasons::Cause;
 use sched_model::{ActionFlags, Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx};
 
-use crate::plan::{Plan, Telling};
+use crate::common::resources::primitives;
+use crate::exclusions::{Layout, layout_id};
+use crate::plan::Plan;
 use crate::revision;
+use crate::score_log::Telling;
 
 /// The number of later transitions that are simulated.
 const MAX_TRANSITIONS: usize = 6;
-
-/// The nodes of each primitive. The instances of an anonymous clone share one entry.
-pub(crate) type Layout = BTreeMap<Arc<str>, Vec<NodeIdx>>;
 
 /// Whether a plan for this cluster could be undone by the next one.
 pub(crate) fn is_possible(cluster: &Cluster) -> bool {
@@ -38,7 +37,7 @@ pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
     let first = revision::plan(cluster, telling, &Layout::new());
     let is_optional = |score: i32| score.abs() < INFINITY;
     let may_change = first.options.placement != Placement::Default
-        || first.colocations.iter().any(|it| is_optional(it.score));
+        || first.constraints.colocations.iter().any(|it| is_optional(it.score));
     let current = first.layout(|rsc| first[rsc].running_on.clone());
     if !may_change || first.outcome() == current {
         return first;
@@ -76,46 +75,17 @@ fn follow(cluster: &Cluster, first: &Plan) -> (Vec<Layout>, usize) {
 }
 
 impl Plan {
-    /// Ties each of these primitives to its nodes.
-    pub(crate) fn apply_pins(&mut self, pins: &Layout) {
-        for rsc in if pins.is_empty() { Vec::new() } else { self.primitives() } {
-            let Some(nodes) = pins.get(self.layout_id(rsc)) else { continue };
-            self.because(|cluster| {
-                Cause::new(
-                    "settling",
-                    "any other placement would be changed again by the next transition",
-                )
-                .of(cluster, rsc)
-            });
-            // An instance's score also counts for its promotion.
-            let preference =
-                if self[self.uber_parent(rsc)].is(RscFlags::PROMOTABLE) { 0 } else { INFINITY };
-            for node in self.node_order.clone() {
-                self.add_score(
-                    rsc,
-                    node,
-                    if nodes.contains(&node) { preference } else { -INFINITY },
-                );
-            }
-        }
-    }
-
     fn outcome(&self) -> Layout {
         self.layout(|rsc| self.nodes_afterwards(rsc))
     }
 
     fn layout(&self, nodes_of: impl Fn(RscIdx) -> Vec<NodeIdx>) -> Layout {
         let mut layout = Layout::new();
-        for rsc in self.primitives() {
-            layout.entry(Arc::clone(self.layout_id(rsc))).or_default().extend(nodes_of(rsc));
+        for rsc in primitives(self) {
+            layout.entry(Arc::clone(layout_id(self, rsc))).or_default().extend(nodes_of(rsc));
         }
         layout.values_mut().for_each(|nodes| nodes.sort_unstable());
         layout
-    }
-
-    fn layout_id(&self, rsc: RscIdx) -> &Arc<str> {
-        let is_anonymous = self.is_anonymous_clone(self.uber_parent(rsc));
-        if is_anonymous { &self[rsc].def.id } else { &self[rsc].id }
     }
 
     /// Where a primitive is active once the graph has been executed.
@@ -139,7 +109,7 @@ impl Plan {
         next.resources.iter_mut().for_each(|rsc| rsc.running_on.clear());
         self.node_order.iter().for_each(|node| next[*node].running.clear());
         let mut active = Vec::new();
-        for rsc in self.primitives().into_iter().rev() {
+        for rsc in primitives(self).into_iter().rev() {
             let nodes = self.nodes_afterwards(rsc);
             let is_placed = self[rsc].assigned_node().is_some_and(|node| nodes == [node]);
             if is_placed || nodes.is_empty() {

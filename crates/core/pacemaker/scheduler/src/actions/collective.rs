@@ -5,7 +5,8 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
 use sched_model::{ActionFlags, ActionIdx, Kind, RscFlags, RscIdx};
 
-use crate::plan::Plan;
+use super::ActionScheduler;
+use crate::common::resources::{instances_of, replicas};
 
 /// What instances are about to do.
 #[derive(Debug, Clone, Copy, Default)]
@@ -16,24 +17,24 @@ struct Doing {
     active: bool,
 }
 
-impl Plan {
-    pub(crate) fn create_group_actions(&mut self, rsc: RscIdx) {
-        for member in self[rsc].children.clone() {
+impl ActionScheduler<'_> {
+    pub(super) fn create_group_actions(&mut self, rsc: RscIdx) {
+        for member in self.cluster[rsc].children.clone() {
             self.create_actions(member);
         }
         let mut tasks = vec![Task::Start, Task::Running, Task::Stop, Task::Stopped];
-        if is_true(self[rsc].meta("promotable")) {
+        if is_true(self.cluster[rsc].meta("promotable")) {
             tasks.extend([Task::Demote, Task::Demoted, Task::Promote, Task::Promoted]);
         }
         for task in tasks {
-            self.pseudo_action(rsc, task, true, true);
+            self.cluster.pseudo_action(rsc, task, true, true);
         }
     }
 
-    pub(crate) fn create_clone_actions(&mut self, rsc: RscIdx) {
-        let instances = self[rsc].children.clone();
+    pub(super) fn create_clone_actions(&mut self, rsc: RscIdx) {
+        let instances = self.cluster[rsc].children.clone();
         self.create_instance_actions(rsc, &instances);
-        if !self[rsc].is(RscFlags::PROMOTABLE) {
+        if !self.cluster[rsc].is(RscFlags::PROMOTABLE) {
             return;
         }
         let (mut promoting, mut demoting) = (false, false);
@@ -41,28 +42,28 @@ impl Plan {
             self.create_actions(instance);
             self.look_for_role_changes(instance, &mut promoting, &mut demoting);
         }
-        self.create_promotable_actions(rsc, promoting, demoting);
+        self.notifications.create_promotable_actions(self.cluster, rsc, promoting, demoting);
         for instance in instances {
-            self[instance].priority = self[rsc].priority;
+            self.cluster[instance].priority = self.cluster[rsc].priority;
         }
     }
 
-    pub(crate) fn create_bundle_actions(&mut self, rsc: RscIdx) {
-        for replica in self.replicas(rsc) {
+    pub(super) fn create_bundle_actions(&mut self, rsc: RscIdx) {
+        for replica in replicas(self.cluster, rsc) {
             let parts = [replica.ip, Some(replica.container), replica.remote];
             for part in parts.into_iter().flatten() {
                 self.create_actions(part);
             }
         }
-        let containers = self.instances_of(rsc);
+        let containers = instances_of(self.cluster, rsc);
         self.create_instance_actions(rsc, &containers);
-        let Some(inner) = self.bundled_resource(rsc) else { return };
+        let Some(inner) = self.cluster.bundled_resource(rsc) else { return };
         self.create_actions(inner);
-        if self[inner].is(RscFlags::PROMOTABLE) {
+        if self.cluster[inner].is(RscFlags::PROMOTABLE) {
             for (task, done) in [(Task::Promote, Task::Promoted), (Task::Demote, Task::Demoted)] {
-                self.pseudo_action(rsc, task, true, true);
-                let done = self.pseudo_action(rsc, done, true, true);
-                self.actions[done].priority = INFINITY;
+                self.cluster.pseudo_action(rsc, task, true, true);
+                let done = self.cluster.pseudo_action(rsc, done, true, true);
+                self.cluster.actions[done].priority = INFINITY;
             }
         }
     }
@@ -73,20 +74,25 @@ impl Plan {
             self.create_actions(instance);
             self.look_at_instance(instance, &mut doing);
         }
-        let start = self.pseudo_action(rsc, Task::Start, !doing.starting, true);
-        let started = self.pseudo_action(rsc, Task::Running, !doing.starting, false);
-        self.actions[started].priority = INFINITY;
+        let start = self.cluster.pseudo_action(rsc, Task::Start, !doing.starting, true);
+        let started = self.cluster.pseudo_action(rsc, Task::Running, !doing.starting, false);
+        self.cluster.actions[started].priority = INFINITY;
         if doing.active || doing.starting {
-            self.actions[started].flags.set(ActionFlags::RUNNABLE);
+            self.cluster.actions[started].flags.set(ActionFlags::RUNNABLE);
         }
-        let stop = self.pseudo_action(rsc, Task::Stop, !doing.stopping, true);
-        let stopped = self.pseudo_action(rsc, Task::Stopped, !doing.stopping, true);
-        self.actions[stopped].priority = INFINITY;
+        let stop = self.cluster.pseudo_action(rsc, Task::Stop, !doing.stopping, true);
+        let stopped = self.cluster.pseudo_action(rsc, Task::Stopped, !doing.stopping, true);
+        self.cluster.actions[stopped].priority = INFINITY;
         if !doing.restarting {
-            self.actions[stop].flags.set(ActionFlags::MIGRATABLE);
+            self.cluster.actions[stop].flags.set(ActionFlags::MIGRATABLE);
         }
-        if self[rsc].kind() == Kind::Clone {
-            self.notify_starts_and_stops(rsc, (start, started), (stop, stopped));
+        if self.cluster[rsc].kind() == Kind::Clone {
+            self.notifications.notify_starts_and_stops(
+                self.cluster,
+                rsc,
+                (start, started),
+                (stop, stopped),
+            );
         }
     }
 
@@ -94,7 +100,7 @@ impl Plan {
         if doing.starting && doing.stopping && doing.restarting && doing.active {
             return;
         }
-        let resource = &self[instance];
+        let resource = &self.cluster[instance];
         if resource.kind() > Kind::Primitive {
             for child in &resource.children {
                 self.look_at_instance(*child, doing);
@@ -106,7 +112,7 @@ impl Plan {
             if starting && stopping {
                 break;
             }
-            let action = &self.actions[*action];
+            let action = &self.cluster.actions[*action];
             let needed = !action.is(ActionFlags::OPTIONAL);
             let can_be = ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
             match action.task {
@@ -122,7 +128,7 @@ impl Plan {
     }
 
     fn look_for_role_changes(&self, rsc: RscIdx, promoting: &mut bool, demoting: &mut bool) {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         for child in &resource.children {
             self.look_for_role_changes(*child, promoting, demoting);
         }
@@ -131,7 +137,7 @@ impl Plan {
         }
         let needed = |task: Task| {
             resource.actions.iter().any(|at: &ActionIdx| {
-                let action = &self.actions[*at];
+                let action = &self.cluster.actions[*at];
                 !action.is(ActionFlags::OPTIONAL) && action.task == task
             })
         };

@@ -2,51 +2,78 @@
 
 use pcmk_types::Task;
 use sched_model::role::Requires;
-use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, Relation, RscFlags, RscIdx};
 
-use crate::plan::{End, Plan};
+use crate::common::nodes::fencing_hold;
+use crate::common::remote::is_out_of_reach;
+use crate::constraints::{AddOrderings, End, Orderings};
+use crate::detail_log::log_implicit_stop;
+use crate::notifications::notify_after_fencing;
 
 const PLACE: &str = "schedule_fencing_and_shutdowns";
 
-impl Plan {
-    /// Fences what must be fenced and shuts down what is to leave.
-    pub(crate) fn schedule_fencing_and_shutdowns(&mut self) {
-        let have_managed = self.top.iter().any(|rsc| self.any_has(*rsc, RscFlags::MANAGED));
+/// Schedules the fencing of unclean nodes and the shutdown of the nodes that have requested it.
+pub(crate) fn schedule_fencing_and_shutdowns(cluster: &mut Cluster, orderings: &mut Orderings) {
+    FencingScheduler { cluster, orderings }.schedule_all();
+}
+
+struct FencingScheduler<'a> {
+    cluster: &'a mut Cluster,
+    orderings: &'a mut Orderings,
+}
+
+impl AddOrderings for FencingScheduler<'_> {
+    fn add_order(&mut self, first: End, then: End, how: Relation) {
+        self.orderings.add(self.cluster, first, then, how);
+    }
+}
+
+impl FencingScheduler<'_> {
+    fn schedule_all(&mut self) {
+        let have_managed =
+            self.cluster.top.iter().any(|rsc| self.cluster.any_has(*rsc, RscFlags::MANAGED));
         let mut dc_down: Option<ActionIdx> = None;
         let (mut fencings, mut shutdowns) = (Vec::new(), Vec::new());
         if !have_managed {
             let text = "No fencing will be done until there are resources to manage";
-            self.reports.notice(PLACE, text);
+            self.cluster.reports.notice(PLACE, text);
         }
         let mut integrity_lost = false;
-        for node in self.node_order.clone() {
-            if self.fencing_hold(node).is_some() {
+        for node in self.cluster.node_order.clone() {
+            if fencing_hold(self.cluster, node).is_some() {
                 continue;
             }
-            if self.is_guest(node) {
-                if self[node].remote_requires_reset && have_managed && self.can_fence(node) {
+            if self.cluster.is_guest(node) {
+                if self.cluster[node].remote_requires_reset
+                    && have_managed
+                    && self.cluster.can_fence(node)
+                {
                     self.fence_guest(node);
                 }
                 continue;
             }
-            let is_dc = self[node].is_dc;
-            if have_managed && self[node].unclean && self.can_fence(node) {
-                let fencing = self.fence_op(node, None, false, Some("node is unclean"), false);
-                let text = format!("Scheduling node {} for fencing", self[node].name);
-                self.reports.warning("schedule_fencing", text);
+            let is_dc = self.cluster[node].is_dc;
+            if have_managed && self.cluster[node].unclean && self.cluster.can_fence(node) {
+                let fencing =
+                    self.cluster.fence_op(node, None, false, Some("node is unclean"), false);
+                let text = format!("Scheduling node {} for fencing", self.cluster[node].name);
+                self.cluster.reports.warning("schedule_fencing", text);
                 self.order_around_fencing(fencing, node);
                 if is_dc {
                     dc_down = Some(fencing);
                 } else {
                     let last = fencings.last().copied();
-                    if let Some(last) = last.filter(|_| !self.options.concurrent_fencing) {
-                        self.actions.order(last, fencing, Relation::ORDERED);
+                    if let Some(last) = last.filter(|_| !self.cluster.options.concurrent_fencing) {
+                        self.cluster.actions.order(last, fencing, Relation::ORDERED);
                     }
                     fencings.push(fencing);
                 }
                 continue;
             }
-            if !self[node].is_remote() && self[node].online && self[node].shutdown {
+            if !self.cluster[node].is_remote()
+                && self.cluster[node].online
+                && self.cluster[node].shutdown
+            {
                 let down = self.shut_down(node);
                 if is_dc {
                     dc_down = Some(down);
@@ -54,130 +81,144 @@ impl Plan {
                     shutdowns.push(down);
                 }
             }
-            if self[node].unclean {
+            if self.cluster[node].unclean {
                 integrity_lost = true;
-                let text = format!("Node {} is unclean but cannot be fenced", self[node].name);
-                self.reports.config_warning(PLACE, text);
+                let text =
+                    format!("Node {} is unclean but cannot be fenced", self.cluster[node].name);
+                self.cluster.reports.config_warning(PLACE, text);
             }
         }
         if integrity_lost {
             self.tell_of_integrity();
         }
-        let Some(dc_down) = dc_down else { return };
-        if self.actions[dc_down].task == Task::DoShutdown {
-            self.order_after_each(dc_down, &shutdowns);
+        if let Some(dc_down) = dc_down {
+            self.order_dc_last(dc_down, &shutdowns, &fencings);
         }
-        if self.options.concurrent_fencing {
-            self.order_after_each(dc_down, &fencings);
+    }
+
+    /// The DC executes the transition, so it shuts down or is fenced only after the other nodes.
+    fn order_dc_last(
+        &mut self,
+        dc_down: ActionIdx,
+        shutdowns: &[ActionIdx],
+        fencings: &[ActionIdx],
+    ) {
+        if self.cluster.actions[dc_down].task == Task::DoShutdown {
+            self.order_after_each(dc_down, shutdowns);
+        }
+        if self.cluster.options.concurrent_fencing {
+            self.order_after_each(dc_down, fencings);
         } else if let Some(last) = fencings.last() {
-            self.actions.order(*last, dc_down, Relation::ORDERED);
+            self.cluster.actions.order(*last, dc_down, Relation::ORDERED);
         }
     }
 
     fn tell_of_integrity(&self) {
-        if !self.options.fencing {
+        if !self.cluster.options.fencing {
             let text = "Resource functionality and data integrity cannot be guaranteed (configure, \
                         enable, and test fencing to correct this)";
-            self.reports.config_warning(PLACE, text);
-        } else if !self.quorate {
+            self.cluster.reports.config_warning(PLACE, text);
+        } else if !self.cluster.quorate {
             let text = "Unclean nodes will not be fenced until quorum is attained or \
                         no-quorum-policy is set to ignore";
-            self.reports.notice(PLACE, text);
+            self.cluster.reports.notice(PLACE, text);
         }
     }
 
     fn order_after_each(&mut self, after: ActionIdx, list: &[ActionIdx]) {
         for before in list.iter().rev() {
-            self.actions.order(*before, after, Relation::ORDERED);
+            self.cluster.actions.order(*before, after, Relation::ORDERED);
         }
     }
 
     fn shut_down(&mut self, node: NodeIdx) -> ActionIdx {
-        let key = format!("do_shutdown-{}", self[node].name);
-        let down = self.cluster_action(&key, Task::DoShutdown, Some(node), false);
-        for at in self.actions.latest_first() {
-            let action = &self.actions[at];
+        let key = format!("do_shutdown-{}", self.cluster[node].name);
+        let down = self.cluster.cluster_action(&key, Task::DoShutdown, Some(node), false);
+        for at in self.cluster.actions.latest_first() {
+            let action = &self.cluster.actions[at];
             let Some(rsc) = action.rsc else { continue };
             if action.node != Some(node)
                 || action.task != Task::Stop
-                || self[rsc].is(RscFlags::MAINTENANCE)
-                || self[node].maintenance
-                || !self[rsc].flags.any(RscFlags::MANAGED | RscFlags::BLOCKED)
+                || self.cluster[rsc].is(RscFlags::MAINTENANCE)
+                || self.cluster[node].maintenance
+                || !self.cluster[rsc].flags.any(RscFlags::MANAGED | RscFlags::BLOCKED)
             {
                 continue;
             }
-            self.actions[at].flags.clear(ActionFlags::OPTIONAL);
+            self.cluster.actions[at].flags.clear(ActionFlags::OPTIONAL);
             let how = Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS;
             self.add_order(End::of(at), End::of(down), how);
         }
-        self.actions[down].set_meta("op_no_wait", "true");
+        self.cluster.actions[down].set_meta("op_no_wait", "true");
         down
     }
 
     fn fence_guest(&mut self, node: NodeIdx) {
-        let container = self.guest_container(node);
-        let stop = container.and_then(|rsc| self.latest_action(rsc, &Task::Stop, None));
-        let restarts =
-            container.is_some_and(|rsc| self.latest_action(rsc, &Task::Start, None).is_some());
+        let container = self.cluster.guest_container(node);
+        let stop = container.and_then(|rsc| self.cluster.latest_action(rsc, &Task::Stop, None));
+        let restarts = container
+            .is_some_and(|rsc| self.cluster.latest_action(rsc, &Task::Start, None).is_some());
         let op = if restarts { "reboot" } else { "off" };
-        let fencing = self.fence_op(node, Some(op), false, Some("guest is unclean"), false);
-        self.actions[fencing].flags.set(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
+        let fencing = self.cluster.fence_op(node, Some(op), false, Some("guest is unclean"), false);
+        self.cluster.actions[fencing].flags.set(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
         let implies = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::FIRST_IMPLIES_THEN;
         if let Some(stop) = stop {
-            let host =
-                self.actions[stop].node.filter(|_| self.actions[stop].is(ActionFlags::PSEUDO));
+            let host = self.cluster.actions[stop]
+                .node
+                .filter(|_| self.cluster.actions[stop].is(ActionFlags::PSEUDO));
             let first = match host {
-                Some(host) => self.fence_op(host, None, false, None, false),
+                Some(host) => self.cluster.fence_op(host, None, false, None, false),
                 None => stop,
             };
-            self.actions.order(first, fencing, implies);
-        } else if let Some(connection) = self[node].connection
-            && let Some(stop) = self.latest_action(connection, &Task::Stop, None)
+            self.cluster.actions.order(first, fencing, implies);
+        } else if let Some(connection) = self.cluster[node].connection
+            && let Some(stop) = self.cluster.latest_action(connection, &Task::Stop, None)
         {
-            self.actions.order(stop, fencing, Relation::ORDERED);
+            self.cluster.actions.order(stop, fencing, Relation::ORDERED);
         }
         self.order_around_fencing(fencing, node);
     }
 
     /// Orders what resources do around the fencing of a node.
     fn order_around_fencing(&mut self, fencing: ActionIdx, target: NodeIdx) {
-        for rsc in self.top.clone() {
+        for rsc in self.cluster.top.clone() {
             self.order_rsc_around(rsc, fencing, target);
         }
     }
 
     fn order_rsc_around(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
-        if !self[rsc].children.is_empty() {
-            for child in self[rsc].children.clone() {
+        if !self.cluster[rsc].children.is_empty() {
+            for child in self.cluster[rsc].children.clone() {
                 self.order_rsc_around(child, fencing, target);
             }
-        } else if self[rsc].is(RscFlags::MANAGED) {
+        } else if self.cluster[rsc].is(RscFlags::MANAGED) {
             self.order_starts_after(rsc, fencing, target);
             self.order_stops_after(rsc, fencing, target);
         }
     }
 
     fn is_known_on(&self, rsc: RscIdx, node: NodeIdx) -> bool {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         let by_clone = || {
             resource.parent.is_some_and(|parent| {
-                self.is_anonymous_clone(parent) && self[parent].known_on.contains(node)
+                self.cluster.is_anonymous_clone(parent)
+                    && self.cluster[parent].known_on.contains(node)
             })
         };
         resource.known_on.contains(node) || (resource.kind() == Kind::Primitive && by_clone())
     }
 
     fn order_starts_after(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
-        if self.is_out_of_reach(self.uber_parent(rsc), target) {
+        if is_out_of_reach(self.cluster, self.cluster.uber_parent(rsc), target) {
             return;
         }
-        for at in self[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
-            let how = match self.actions[at].needs {
+        for at in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
+            let how = match self.cluster.actions[at].needs {
                 Requires::Nothing => continue,
                 Requires::Fencing => Relation::ORDERED,
                 Requires::Quorum => {
-                    let waits = self.actions[at].task == Task::Start
-                        && self[rsc].allowed.has(target)
+                    let waits = self.cluster.actions[at].task == Task::Start
+                        && self.cluster[rsc].allowed.has(target)
                         && !self.is_known_on(rsc, target);
                     if !waits {
                         continue;
@@ -185,45 +226,47 @@ impl Plan {
                     Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS
                 }
             };
-            self.actions.order(fencing, at, how);
+            self.cluster.actions.order(fencing, at, how);
         }
     }
 
     fn order_stops_after(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
-        let implied = self[rsc].is(RscFlags::NEEDS_FENCING) || self.is_guest(target);
-        let stops = self.actions_for(rsc, &Task::Stop, Some(target));
-        let top = self.uber_parent(rsc);
+        let implied =
+            self.cluster[rsc].is(RscFlags::NEEDS_FENCING) || self.cluster.is_guest(target);
+        let stops = self.cluster.actions_for(rsc, &Task::Stop, Some(target));
+        let top = self.cluster.uber_parent(rsc);
         let of_parent = if !stops.is_empty() && implied {
-            self.latest_action(top, &Task::Stop, None)
+            self.cluster.latest_action(top, &Task::Stop, None)
         } else {
             None
         };
         let by_fencing = ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
         for stop in stops {
-            self.actions[stop].flags.set(by_fencing);
-            self.log_implicit_stop(rsc, target, implied);
+            self.cluster.actions[stop].flags.set(by_fencing);
+            log_implicit_stop(self.cluster, rsc, target, implied);
             if implied {
-                if !self.is_bundled(rsc) {
-                    self.actions.order(fencing, stop, Relation::GUEST_ALLOWED);
+                if !self.cluster.is_bundled(rsc) {
+                    self.cluster.actions.order(fencing, stop, Relation::GUEST_ALLOWED);
                 }
                 if let Some(of_parent) = of_parent {
-                    self.actions.order(fencing, of_parent, Relation::GUEST_ALLOWED);
+                    self.cluster.actions.order(fencing, of_parent, Relation::GUEST_ALLOWED);
                 }
             }
-            if self[rsc].is(RscFlags::NOTIFY) {
-                self.notify_after_fencing(stop, rsc, fencing);
+            if self.cluster[rsc].is(RscFlags::NOTIFY) {
+                notify_after_fencing(self.cluster, stop, rsc, fencing);
             }
         }
-        for demote in self.actions_for(rsc, &Task::Demote, Some(target)) {
-            let node = self.actions[demote].node;
-            let gone = node.is_some_and(|node| !self[node].online || self[node].unclean);
-            if !gone && !self[rsc].is(RscFlags::FAILED) {
+        for demote in self.cluster.actions_for(rsc, &Task::Demote, Some(target)) {
+            let node = self.cluster.actions[demote].node;
+            let gone =
+                node.is_some_and(|node| !self.cluster[node].online || self.cluster[node].unclean);
+            if !gone && !self.cluster[rsc].is(RscFlags::FAILED) {
                 continue;
             }
-            self.actions[demote].flags.set(by_fencing);
-            if !self.is_bundled(rsc) && implied {
+            self.cluster.actions[demote].flags.set(by_fencing);
+            if !self.cluster.is_bundled(rsc) && implied {
                 let how = Relation::GUEST_ALLOWED | Relation::ORDERED;
-                self.actions.order(fencing, demote, how);
+                self.cluster.actions.order(fencing, demote, how);
             }
         }
     }

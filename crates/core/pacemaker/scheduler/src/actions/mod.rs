@@ -1,143 +1,85 @@
 //! Actions: what brings each resource to where it is to be.
 
 mod collective;
-mod config_changes;
-mod fencing;
+pub(crate) mod config_changes;
+pub(crate) mod fencing;
 mod migration;
 mod primitive;
-mod probes;
+pub(crate) mod probes;
 pub(crate) mod recurring;
 pub(crate) mod remote;
 
-use pcmk_types::Task;
-use pcmk_types::key::op_key;
-use sched_model::cluster::ParamCheck;
-use sched_model::digest::Verdict;
-use sched_model::failcount::Counting;
-use sched_model::history::EntryId;
-use sched_model::{ActionIdx, NodeIdx, Relation, RscFlags, RscIdx};
+use sched_model::{ActionIdx, Cluster, Kind, NodeIdx, Relation, RscFlags, RscIdx};
 
-use crate::plan::{End, Plan};
+use self::recurring::UnpromotedOp;
+use crate::constraints::{AddOrderings, End, Orderings};
+use crate::notifications::Notifications;
 
-/// Failures that count, those of what is inside left out.
-const OWN_FAILURES: Counting = Counting { effective: true, fillers: false };
+/// What the later phases need to know about the resources' actions, apart from the actions themselves.
+pub(crate) struct ResourceActions {
+    pub(crate) notifications: Notifications,
+    pub(crate) unpromoted_ops: Vec<UnpromotedOp>,
+}
 
-impl Plan {
-    /// Makes the actions of all resources.
-    pub(crate) fn schedule_resource_actions(&mut self) {
-        // The last noted is checked first, as the reference does.
-        for check in std::mem::take(&mut self.param_checks).into_iter().rev() {
-            self.check_parameters(check);
-        }
-        if self.options.probe || self.has_claims() {
-            self.schedule_probes();
-        }
-        if self.options.stop_removed {
-            for rsc in self.top.clone() {
-                self.clear_failures_of_removed(rsc);
-            }
-        }
-        for rsc in self.top.clone() {
-            self.create_actions(rsc);
-        }
+/// Creates the actions that take each resource from its current node and role to the assigned ones.
+pub(crate) fn schedule_resource_actions(
+    cluster: &mut Cluster,
+    orderings: &mut Orderings,
+) -> ResourceActions {
+    let mut scheduler = ActionScheduler {
+        cluster,
+        orderings,
+        notifications: Notifications::default(),
+        unpromoted_ops: Vec::new(),
+    };
+    for rsc in scheduler.cluster.top.clone() {
+        scheduler.create_actions(rsc);
     }
+    let ActionScheduler { notifications, unpromoted_ops, .. } = scheduler;
+    ResourceActions { notifications, unpromoted_ops }
+}
 
-    fn check_parameters(&mut self, check: ParamCheck) {
-        let ParamCheck { rsc, node, entry, last_failure } = check;
-        if !last_failure {
-            self.forget_if_changed(rsc, node, entry);
-        } else if !matches!(
-            self.compare_digest(rsc, entry, node).verdict,
-            Verdict::Unknown | Verdict::Match
-        ) {
-            self.clear_failcount(rsc, node, "resource parameters have changed");
-        }
-    }
+struct ActionScheduler<'a> {
+    cluster: &'a mut Cluster,
+    orderings: &'a mut Orderings,
+    notifications: Notifications,
+    unpromoted_ops: Vec<UnpromotedOp>,
+}
 
-    /// Failures of an operation that was defined otherwise count no longer.
-    fn forget_if_changed(&mut self, rsc: RscIdx, node: NodeIdx, entry: EntryId) {
-        if self.operation_changed(rsc, node, entry)
-            && self.failures(node, rsc, OWN_FAILURES, None).count != 0
-        {
-            self.clear_failcount(rsc, node, "action definition changed");
-        }
-    }
-
-    fn clear_failures_of_removed(&mut self, rsc: RscIdx) {
-        if !self[rsc].is(RscFlags::REMOVED) {
-            return;
-        }
-        for node in self.node_order.clone() {
-            if self[node].online && self.failures(node, rsc, OWN_FAILURES, None).count != 0 {
-                let clear = self.clear_failcount(rsc, node, "it is orphaned");
-                let stop = End::of_task(rsc, Task::Stop);
-                self.add_order(End::of(clear), stop, Relation::ORDERED);
-            }
-        }
-    }
-
-    /// Orders one task of a resource before another.
-    pub(crate) fn order_own(&mut self, rsc: RscIdx, first: Task, then: Task, how: Relation) {
-        self.order_tasks(rsc, first, rsc, then, how);
-    }
-
-    /// Orders an action before a task.
-    pub(crate) fn order_action(
-        &mut self,
-        first: ActionIdx,
-        then: RscIdx,
-        task: Task,
-        how: Relation,
-    ) {
-        let then = End::of_task(then, task);
-        self.add_order(End::of(first), then, how);
-    }
-
-    /// Orders a task before an action.
-    pub(crate) fn order_before(
-        &mut self,
-        first: RscIdx,
-        task: Task,
-        then: ActionIdx,
-        how: Relation,
-    ) {
-        let first = End::of_task(first, task);
-        self.add_order(first, End::of(then), how);
-    }
-
-    /// The key of a resource's task.
-    pub(crate) fn key_of(&self, rsc: RscIdx, task: &Task) -> String {
-        op_key(&self[rsc].id, task, 0)
-    }
-
-    /// Nodes that a resource has a score for, in the order of their names.
-    pub(crate) fn allowed_by_name(&self, rsc: RscIdx) -> Vec<NodeIdx> {
-        let allowed = |node: &NodeIdx| self[rsc].allowed.has(*node);
-        self.node_order.iter().copied().filter(allowed).collect()
+impl AddOrderings for ActionScheduler<'_> {
+    fn add_order(&mut self, first: End, then: End, how: Relation) {
+        self.orderings.add(self.cluster, first, then, how);
     }
 }
 
-/// The task of a member that corresponds to a task of its group or clone. A primitive has no
-/// completion events, so the action itself takes their place.
-pub(crate) fn atomic_task(task: &Task, primitive: bool) -> Task {
-    match task {
-        Task::Stopped if primitive => Task::Stop,
-        Task::Running if primitive => Task::Start,
-        Task::Promoted if primitive => Task::Promote,
-        Task::Demoted if primitive => Task::Demote,
-        Task::Stop
-        | Task::Stopped
-        | Task::Start
-        | Task::Running
-        | Task::Promote
-        | Task::Promoted
-        | Task::Demote
-        | Task::Demoted
-        | Task::Notify
-        | Task::Notified
-        | Task::Monitor
-        | Task::DoShutdown
-        | Task::Stonith => task.clone(),
-        _ => Task::NoAction,
+impl ActionScheduler<'_> {
+    /// Makes the actions that bring a resource to its next role.
+    fn create_actions(&mut self, rsc: RscIdx) {
+        match self.cluster[rsc].kind() {
+            Kind::Primitive => self.create_primitive_actions(rsc),
+            Kind::Group => self.create_group_actions(rsc),
+            Kind::Clone => self.create_clone_actions(rsc),
+            Kind::Bundle => self.create_bundle_actions(rsc),
+        }
+    }
+}
+
+/// What needs a node unfenced waits for that.
+fn order_after_unfencing(
+    cluster: &mut Cluster,
+    rsc: RscIdx,
+    node: NodeIdx,
+    action: ActionIdx,
+    how: Relation,
+) {
+    let device = cluster[rsc].is(RscFlags::FENCE_DEVICE) && cluster.options.unfencing;
+    if !device && !cluster[rsc].is(RscFlags::NEEDS_UNFENCING) {
+        return;
+    }
+    let unfence = cluster.fence_op(node, Some("on"), true, None, false);
+    cluster.actions.order(unfence, action, how);
+    if cluster.own_attr(node, "#node-unfenced").is_none_or(|unfenced| unfenced == "0") {
+        let reason = format!("required by {} {}", cluster[rsc].id, cluster.actions[action].task);
+        cluster.trigger_unfencing(None, Some(node), &reason, None);
     }
 }

@@ -1,10 +1,13 @@
 //! Actions of a primitive: from its role to its next, step by step.
 
 use pcmk_types::Task;
+use sansio::mutant;
 use sched_model::role::MultiplyActive;
-use sched_model::{ActionFlags, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::{ActionFlags, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
-use crate::plan::Plan;
+use super::{ActionScheduler, order_after_unfencing};
+use crate::constraints::{End, Orderings};
+use crate::detail_log::{log_broken_migration, log_if_not_unfenced};
 
 /// What changes a role by one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,58 +58,58 @@ struct Move {
     promote: bool,
 }
 
-impl Plan {
-    pub(crate) fn create_primitive_actions(&mut self, rsc: RscIdx) {
-        if self[rsc].next_role == Role::Unknown {
-            let placed = self[rsc].assigned.is_some();
-            self[rsc].next_role = if placed { Role::Started } else { Role::Stopped };
+impl ActionScheduler<'_> {
+    pub(super) fn create_primitive_actions(&mut self, rsc: RscIdx) {
+        if self.cluster[rsc].next_role == Role::Unknown {
+            let placed = self.cluster[rsc].assigned.is_some();
+            self.cluster[rsc].next_role = if placed { Role::Started } else { Role::Stopped };
         }
-        let mut plan = self.look_at_move(rsc);
-        if self[rsc].is(RscFlags::START_PENDING) {
-            let node = self[rsc].assigned_node();
-            let start = self.task_action(rsc, Task::Start, node, true);
-            self.actions[start].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
+        let mut decision = self.look_at_move(rsc);
+        if self.cluster[rsc].is(RscFlags::START_PENDING) {
+            let node = self.cluster[rsc].assigned_node();
+            let start = self.cluster.task_action(rsc, Task::Start, node, true);
+            self.cluster.actions[start].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
         }
-        if plan.moving {
+        if decision.moving {
             // Stopped where it is anyway.
-        } else if self[rsc].is(RscFlags::FAILED) {
-            if self[rsc].is(RscFlags::STOP_IF_FAILED) {
-                plan.stop = true;
+        } else if self.cluster[rsc].is(RscFlags::FAILED) {
+            if self.cluster[rsc].is(RscFlags::STOP_IF_FAILED) {
+                decision.stop = true;
             } else {
-                plan.promote = self[rsc].next_role == Role::Promoted;
+                decision.promote = self.cluster[rsc].next_role == Role::Promoted;
             }
-        } else if self[rsc].is(RscFlags::BLOCKED) {
-            plan.stop = true;
-        } else if self[rsc].role > Role::Started
-            && plan.current.is_some()
-            && self[rsc].assigned.is_some()
+        } else if self.cluster[rsc].is(RscFlags::BLOCKED) {
+            decision.stop = true;
+        } else if self.cluster[rsc].role > Role::Started
+            && decision.current.is_some()
+            && self.cluster[rsc].assigned.is_some()
         {
-            let node = self[rsc].assigned_node();
-            let start = self.task_action(rsc, Task::Start, node, true);
-            plan.stop |= !self.actions[start].is(ActionFlags::OPTIONAL);
+            let node = self.cluster[rsc].assigned_node();
+            let start = self.cluster.task_action(rsc, Task::Start, node, true);
+            decision.stop |= !self.cluster.actions[start].is(ActionFlags::OPTIONAL);
         }
-        plan.promote |= self.repeats_promotion(rsc);
-        self.restart(rsc, &plan);
+        decision.promote |= self.repeats_promotion(rsc);
+        self.restart(rsc, &decision);
         self.go_to_next_role(rsc);
         self.create_recurring(rsc);
-        if let Some(current) = plan.current.filter(|_| plan.migrates) {
+        if let Some(current) = decision.current.filter(|_| decision.migrates) {
             self.create_migration(rsc, current);
         }
     }
 
     fn look_at_move(&mut self, rsc: RscIdx) -> Move {
-        let (current, all, clean) = self.active_node(rsc);
-        for node in self[rsc].dangling.clone() {
+        let (current, all, clean) = self.cluster.active_node(rsc);
+        for node in self.cluster[rsc].dangling.clone() {
             self.abort_migration(rsc, node);
         }
-        let assigned = self[rsc].assigned_node();
+        let assigned = self.cluster[rsc].assigned_node();
         let moving = current.is_some()
             && assigned.is_some()
             && current != assigned
-            && self[rsc].next_role >= Role::Started;
+            && self.cluster[rsc].next_role >= Role::Started;
         let migrates = moving && self.can_migrate(rsc, current);
-        let mut plan = Move { current, moving, migrates, stop: moving, promote: false };
-        let resource = &self[rsc];
+        let mut decision = Move { current, moving, migrates, stop: moving, promote: false };
+        let resource = &self.cluster[rsc];
         let (source, target) = (resource.partial_source, resource.partial_target);
         let mut multiply = false;
         if source.is_some()
@@ -118,10 +121,10 @@ impl Plan {
         {
             // The migration goes on.
         } else if source.is_some() || target.is_some() {
-            self.log_broken_migration(rsc, all);
-            plan.stop = true;
-            plan.migrates = false;
-            let resource = &mut self[rsc];
+            log_broken_migration(self.cluster, rsc, all);
+            decision.stop = true;
+            decision.migrates = false;
+            let resource = &mut self.cluster[rsc];
             (resource.partial_source, resource.partial_target) = (None, None);
         } else {
             let counted = if resource.is(RscFlags::NEEDS_FENCING) { all } else { clean };
@@ -130,24 +133,24 @@ impl Plan {
         if multiply {
             self.tell_multiply_active(
                 rsc,
-                if self[rsc].is(RscFlags::NEEDS_FENCING) { all } else { clean },
+                if self.cluster[rsc].is(RscFlags::NEEDS_FENCING) { all } else { clean },
             );
-            match self[rsc].multiply_active {
-                MultiplyActive::Restart => plan.stop = true,
+            match self.cluster[rsc].multiply_active {
+                MultiplyActive::Restart => decision.stop = true,
                 MultiplyActive::Unexpected => {
-                    plan.stop = true;
-                    self[rsc].flags.set(RscFlags::STOP_UNEXPECTED);
+                    decision.stop = true;
+                    self.cluster[rsc].flags.set(RscFlags::STOP_UNEXPECTED);
                 }
                 _ => {}
             }
         } else {
-            self[rsc].flags.clear(RscFlags::STOP_UNEXPECTED);
+            self.cluster[rsc].flags.clear(RscFlags::STOP_UNEXPECTED);
         }
-        plan
+        decision
     }
 
     fn tell_multiply_active(&self, rsc: RscIdx, count: usize) {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         let class = resource.def.class().unwrap_or("Untyped");
         let how = match resource.multiply_active {
             MultiplyActive::Restart => "attempting recovery",
@@ -157,42 +160,42 @@ impl Plan {
         };
         let text =
             format!("{class} resource {} might be active on {count} nodes ({how})", resource.id);
-        self.reports.error("pcmk__primitive_create_actions", text);
+        self.cluster.reports.error("pcmk__primitive_create_actions", text);
         let text = "For more information, see \"What are multiply active resources?\" at \
                     https://projects.clusterlabs.org/w/clusterlabs/faq/";
-        self.reports.notice("pcmk__primitive_create_actions", text);
+        self.cluster.reports.notice("pcmk__primitive_create_actions", text);
     }
 
     /// Stops a resource where it is, and brings it back to its role where it will be.
-    fn restart(&mut self, rsc: RscIdx, plan: &Move) {
-        self[rsc].flags.set(RscFlags::RESTARTING);
-        let mut role = self[rsc].role;
+    fn restart(&mut self, rsc: RscIdx, decision: &Move) {
+        self.cluster[rsc].flags.set(RscFlags::RESTARTING);
+        let mut role = self.cluster[rsc].role;
         while role != Role::Stopped {
             let next = role_on_the_way(role, Role::Stopped);
             let Some(step) = step(role, next) else { break };
-            self.take(step, rsc, plan.current, !plan.stop);
+            self.take(step, rsc, decision.current, !decision.stop);
             role = next;
         }
-        while self[rsc].role <= self[rsc].next_role
-            && role != self[rsc].role
-            && !self[rsc].is(RscFlags::BLOCKED)
+        while self.cluster[rsc].role <= self.cluster[rsc].next_role
+            && role != self.cluster[rsc].role
+            && !self.cluster[rsc].is(RscFlags::BLOCKED)
         {
-            let next = role_on_the_way(role, self[rsc].role);
-            let required = plan.stop || (next == Role::Promoted && plan.promote);
+            let next = role_on_the_way(role, self.cluster[rsc].role);
+            let required = decision.stop || (next == Role::Promoted && decision.promote);
             let Some(step) = step(role, next) else { break };
-            let node = self[rsc].assigned_node();
+            let node = self.cluster[rsc].assigned_node();
             self.take(step, rsc, node, !required);
             role = next;
         }
-        self[rsc].flags.clear(RscFlags::RESTARTING);
+        self.cluster[rsc].flags.clear(RscFlags::RESTARTING);
     }
 
     fn go_to_next_role(&mut self, rsc: RscIdx) {
-        let mut role = self[rsc].role;
-        while role != self[rsc].next_role {
-            let next = role_on_the_way(role, self[rsc].next_role);
+        let mut role = self.cluster[rsc].role;
+        while role != self.cluster[rsc].next_role {
+            let next = role_on_the_way(role, self.cluster[rsc].next_role);
             let Some(step) = step(role, next) else { break };
-            let node = self[rsc].assigned_node();
+            let node = self.cluster[rsc].assigned_node();
             self.take(step, rsc, node, false);
             role = next;
         }
@@ -204,9 +207,9 @@ impl Plan {
             Step::Start => self.start(rsc, node, optional),
             Step::Promote => self.promote(rsc, node, optional),
             Step::Demote => {
-                for node in self[rsc].running_on.clone() {
+                for node in self.cluster[rsc].running_on.clone() {
                     if !self.is_expected_on(rsc, Some(node)) {
-                        self.task_action(rsc, Task::Demote, Some(node), optional);
+                        self.cluster.task_action(rsc, Task::Demote, Some(node), optional);
                     }
                 }
             }
@@ -216,7 +219,7 @@ impl Plan {
 
     /// Whether a resource that is active more than once is left alone on a node.
     fn is_expected_on(&self, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         resource.is(RscFlags::STOP_UNEXPECTED | RscFlags::RESTARTING)
             && resource.next_role > Role::Stopped
             && node.is_some()
@@ -225,85 +228,97 @@ impl Plan {
 
     fn stop(&mut self, rsc: RscIdx, optional: bool) {
         let mut optional = optional;
-        for node in self[rsc].running_on.clone() {
+        for node in self.cluster[rsc].running_on.clone() {
             if self.is_expected_on(rsc, Some(node)) {
                 continue;
             }
-            if let Some(target) = self[rsc].partial_target {
-                if node == target && self[rsc].assigned_node() == Some(node) {
+            if let Some(target) = self.cluster[rsc].partial_target {
+                if node == target && self.cluster[rsc].assigned_node() == Some(node) {
                     continue;
                 }
                 optional = false;
             }
-            let stop = self.task_action(rsc, Task::Stop, Some(node), optional);
-            if self[rsc].assigned.is_none() {
-                self.actions[stop].because(Some("node availability"), true);
-            } else if self[rsc].is(RscFlags::RESTARTING | RscFlags::STOP_UNEXPECTED) {
-                self.actions[stop].because(Some("being multiply active"), true);
+            let stop = self.cluster.task_action(rsc, Task::Stop, Some(node), optional);
+            if self.cluster[rsc].assigned.is_none() {
+                self.cluster.actions[stop].because(Some("node availability"), true);
+            } else if self.cluster[rsc].is(RscFlags::RESTARTING | RscFlags::STOP_UNEXPECTED) {
+                self.cluster.actions[stop].because(Some("being multiply active"), true);
             }
-            if !self[rsc].is(RscFlags::MANAGED) {
-                self.actions[stop].flags.clear(ActionFlags::RUNNABLE);
+            if !self.cluster[rsc].is(RscFlags::MANAGED) {
+                self.cluster.actions[stop].flags.clear(ActionFlags::RUNNABLE);
             }
             if self.removes_after_stop(rsc) {
-                self.schedule_cleanup(rsc, node, optional);
+                schedule_cleanup(self.cluster, self.orderings, rsc, node, optional);
             }
-            if self[rsc].is(RscFlags::NEEDS_UNFENCING) {
-                let unfence = self.fence_op(node, Some("on"), true, None, false);
-                self.actions.order(stop, unfence, Relation::THEN_IMPLIES_FIRST);
+            if self.cluster[rsc].is(RscFlags::NEEDS_UNFENCING) {
+                let unfence = self.cluster.fence_op(node, Some("on"), true, None, false);
+                self.cluster.actions.order(stop, unfence, Relation::THEN_IMPLIES_FIRST);
                 if !optional {
-                    self.log_if_not_unfenced(rsc, node);
+                    log_if_not_unfenced(self.cluster, rsc, node);
                 }
             }
         }
     }
 
     fn start(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
-        let start = self.task_action(rsc, Task::Start, node, true);
+        let start = self.cluster.task_action(rsc, Task::Start, node, true);
         if let Some(node) = node {
-            self.order_after_unfencing(rsc, node, start, Relation::FIRST_IMPLIES_THEN);
+            order_after_unfencing(self.cluster, rsc, node, start, Relation::FIRST_IMPLIES_THEN);
         }
-        if self.actions[start].is(ActionFlags::RUNNABLE) && !optional {
-            self.actions[start].flags.clear(ActionFlags::OPTIONAL);
+        if self.cluster.actions[start].is(ActionFlags::RUNNABLE) && !optional {
+            self.cluster.actions[start].flags.clear(ActionFlags::OPTIONAL);
         }
         if self.is_expected_on(rsc, node) {
-            self.actions[start].flags.set(ActionFlags::PSEUDO);
+            self.cluster.actions[start].flags.set(ActionFlags::PSEUDO);
         }
     }
 
     fn promote(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
-        let of = |plan: &Self, task: &Task| {
-            node.map(|node| plan.actions_on(rsc, task, node)).unwrap_or_default()
+        let of = |this: &Self, task: &Task| {
+            node.map(|node| this.cluster.actions_on(rsc, task, node)).unwrap_or_default()
         };
         let starts = of(self, &Task::Start);
-        if starts.iter().all(|start| self.actions[*start].is(ActionFlags::RUNNABLE)) {
-            let promote = self.task_action(rsc, Task::Promote, node, optional);
+        if starts.iter().all(|start| self.cluster.actions[*start].is(ActionFlags::RUNNABLE)) {
+            let promote = self.cluster.task_action(rsc, Task::Promote, node, optional);
             if self.is_expected_on(rsc, node) {
-                self.actions[promote].flags.set(ActionFlags::PSEUDO);
+                self.cluster.actions[promote].flags.set(ActionFlags::PSEUDO);
             }
         } else {
             for promote in of(self, &Task::Promote) {
-                self.actions[promote].flags.clear(ActionFlags::RUNNABLE);
+                self.cluster.actions[promote].flags.clear(ActionFlags::RUNNABLE);
             }
         }
     }
 
     /// [SCHED-48] After a migration, the source's history may be the only record of the target.
     pub(super) fn removes_after_stop(&self, rsc: RscIdx) -> bool {
-        self.options.remove_after_stop
-            && !(self.verdict.is_planned && self[rsc].is(RscFlags::MIGRATABLE))
+        self.cluster.options.remove_after_stop
+            && !(self.cluster.verdict.is_planned && self.cluster[rsc].is(RscFlags::MIGRATABLE))
     }
 
-    /// Forgets the history of a resource once it has been stopped.
-    pub(crate) fn schedule_cleanup(&mut self, rsc: RscIdx, node: NodeIdx, optional: bool) {
-        if self[rsc].is(RscFlags::FAILED) || self[node].unclean || !self[node].online {
-            return;
-        }
-        self.reports.log_notice("pcmk__schedule_cleanup", || {
-            format!("Scheduling clean-up of {} on {}", self[rsc].id, self[node].name)
-        });
-        let how = if optional { Relation::FIRST_IMPLIES_THEN } else { Relation::ORDERED };
-        self.task_action(rsc, Task::Delete, Some(node), optional);
-        self.order_own(rsc, Task::Stop, Task::Delete, how);
-        self.order_own(rsc, Task::Delete, Task::Start, how);
+    /// Whether a resource counts as promoted only because its promotion is pending.
+    pub(super) fn repeats_promotion(&self, rsc: RscIdx) -> bool {
+        self.cluster[rsc].pending_task == Some(Task::Promote) && !mutant::active("SCHED-15/remove")
     }
+}
+
+/// Forgets the history of a resource once it has been stopped.
+pub(super) fn schedule_cleanup(
+    cluster: &mut Cluster,
+    orderings: &mut Orderings,
+    rsc: RscIdx,
+    node: NodeIdx,
+    optional: bool,
+) {
+    if cluster[rsc].is(RscFlags::FAILED) || cluster[node].unclean || !cluster[node].online {
+        return;
+    }
+    cluster.reports.log_notice("pcmk__schedule_cleanup", || {
+        format!("Scheduling clean-up of {} on {}", cluster[rsc].id, cluster[node].name)
+    });
+    let how = if optional { Relation::FIRST_IMPLIES_THEN } else { Relation::ORDERED };
+    cluster.task_action(rsc, Task::Delete, Some(node), optional);
+    let end = |task| End::of_task(rsc, task);
+    orderings.add(cluster, end(Task::Stop), end(Task::Delete), how);
+    orderings.add(cluster, end(Task::Delete), end(Task::Start), how);
 }

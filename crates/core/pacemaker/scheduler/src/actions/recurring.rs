@@ -4,9 +4,11 @@ use pcmk_types::Task;
 use pcmk_types::key::op_key;
 use sansio::mutant;
 use sched_model::definition::OpConfig;
-use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
-use crate::plan::{End, Plan};
+use super::ActionScheduler;
+use crate::common::graph_filter::belongs_in_graph;
+use crate::constraints::{AddOrderings, End};
 
 /// A recurring operation as configured.
 #[derive(Debug, Clone)]
@@ -28,6 +30,7 @@ pub(crate) struct UnpromotedOp {
 
 const STARTED_FIRST: Relation =
     Relation::FIRST_IMPLIES_THEN.with(Relation::UNRUNNABLE_FIRST_BLOCKS);
+
 const AFTER: Relation = Relation::ORDERED.with(Relation::UNRUNNABLE_FIRST_BLOCKS);
 
 /// Tasks that happen once.
@@ -41,16 +44,17 @@ const ONCE: [Task; 7] = [
     Task::MigrateFrom,
 ];
 
-impl Plan {
+impl ActionScheduler<'_> {
     pub(super) fn create_recurring(&mut self, rsc: RscIdx) {
-        if self[rsc].flags.any(RscFlags::BLOCKED | RscFlags::MAINTENANCE) {
+        if self.cluster[rsc].flags.any(RscFlags::BLOCKED | RscFlags::MAINTENANCE) {
             return;
         }
-        let node = self[rsc].assigned_node();
-        let runs = node.is_some_and(|node| !self[node].maintenance)
-            && (self[rsc].next_role != Role::Stopped || !self[rsc].is(RscFlags::MANAGED));
-        let start = runs.then(|| self.task_action(rsc, Task::Start, node, true));
-        let def = std::sync::Arc::clone(&self[rsc].def);
+        let node = self.cluster[rsc].assigned_node();
+        let runs = node.is_some_and(|node| !self.cluster[node].maintenance)
+            && (self.cluster[rsc].next_role != Role::Stopped
+                || !self.cluster[rsc].is(RscFlags::MANAGED));
+        let start = runs.then(|| self.cluster.task_action(rsc, Task::Start, node, true));
+        let def = std::sync::Arc::clone(&self.cluster[rsc].def);
         for op in &def.ops {
             let Some(op) = self.read_recurring(rsc, op, &def.ops) else { continue };
             if let Some(start) = start {
@@ -65,10 +69,10 @@ impl Plan {
     /// [SCHED-30] The history of a surplus instance is deleted in each transition, and the entry of
     /// a monitor would cause the next one.
     fn is_monitored_where_inactive(&self, rsc: RscIdx) -> bool {
-        let is_surplus = self[rsc].is(RscFlags::REMOVED)
+        let is_surplus = self.cluster[rsc].is(RscFlags::REMOVED)
             && !mutant::active("SCHED-30/remove")
-            && !(mutant::active("SCHED-30/weaken") && self[rsc].running_on.is_empty());
-        self[rsc].is(RscFlags::UNIQUE) && !is_surplus
+            && !(mutant::active("SCHED-30/weaken") && self.cluster[rsc].running_on.is_empty());
+        self.cluster[rsc].is(RscFlags::UNIQUE) && !is_surplus
     }
 
     fn read_recurring(&self, rsc: RscIdx, op: &OpConfig, all: &[OpConfig]) -> Option<Recurring> {
@@ -78,14 +82,14 @@ impl Plan {
         }
         let Some(id) = op.id.as_deref().filter(|id| !id.is_empty()) else {
             let text = "Ignoring resource history entry without ID";
-            self.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(PLACE, text);
             return None;
         };
         let name = op.name.clone().unwrap_or_default();
         if name == Task::Unnamed || ONCE.contains(&name) {
             let name = op.name.as_ref().map_or("unnamed", Task::as_str);
             let text = format!("Ignoring {id} because {name} action cannot be recurring");
-            self.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(PLACE, text);
             return None;
         }
         let same = |other: &&OpConfig| {
@@ -100,29 +104,29 @@ impl Plan {
                  combination more than once per resource)",
                 alike.next().unwrap_or(id)
             );
-            self.reports.config_error("is_op_dup", text);
+            self.cluster.reports.config_error("is_op_dup", text);
             return None;
         }
         let role = match op.role.as_deref() {
             None => Role::Unknown,
-            Some(word) => match self.role_named(Some(word)) {
+            Some(word) => match self.cluster.role_named(Some(word)) {
                 Role::Unknown => {
                     let text = format!("Ignoring {id} role because {word} is not a valid role");
-                    self.reports.config_error(PLACE, text);
+                    self.cluster.reports.config_error(PLACE, text);
                     return None;
                 }
                 role => role,
             },
         };
-        self[rsc].def.op(&name, op.interval_ms, false)?;
-        let key = op_key(&self[rsc].id, &name, op.interval_ms);
+        self.cluster[rsc].def.op(&name, op.interval_ms, false)?;
+        let key = op_key(&self.cluster[rsc].id, &name, op.interval_ms);
         Some(Recurring { name, key, role, interval_ms: op.interval_ms })
     }
 
     fn on(&self, rsc: RscIdx, key: &str, node: Option<NodeIdx>) -> Vec<ActionIdx> {
-        let actions = &self[rsc].actions;
+        let actions = &self.cluster[rsc].actions;
         node.map(|node| {
-            self.actions.exactly(actions, |known| known.eq_ignore_ascii_case(key), node)
+            self.cluster.actions.exactly(actions, |known| known.eq_ignore_ascii_case(key), node)
         })
         .unwrap_or_default()
     }
@@ -140,11 +144,11 @@ impl Plan {
         let known = self.on(rsc, &op.key, node);
         // A promotion cancels the recurring operations, also when it is repeated.
         let is_cancelled = op.role == Role::Promoted && self.repeats_promotion(rsc);
-        let optional = self.actions[start].is(ActionFlags::OPTIONAL)
+        let optional = self.cluster.actions[start].is(ActionFlags::OPTIONAL)
             && !known.is_empty()
             && !is_cancelled
-            && !known.iter().any(|known| self.actions[*known].is(ActionFlags::RESCHEDULE));
-        let next_role = self[rsc].next_role;
+            && !known.iter().any(|known| self.cluster.actions[*known].is(ActionFlags::RESCHEDULE));
+        let next_role = self.cluster[rsc].next_role;
         let fits = match op.role {
             Role::Unknown => next_role != Role::Promoted,
             role => next_role == role,
@@ -163,77 +167,35 @@ impl Plan {
             }
             return;
         }
-        let monitor = self.rsc_action(rsc, &op.key, op.name.clone(), node, optional);
-        let up = node.is_some_and(|node| self[node].online && !self[node].unclean);
-        if !up || !self.actions[start].is(ActionFlags::RUNNABLE) {
-            self.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
+        let monitor = self.cluster.rsc_action(rsc, &op.key, op.name.clone(), node, optional);
+        let up = node.is_some_and(|node| self.cluster[node].online && !self.cluster[node].unclean);
+        if !up || !self.cluster.actions[start].is(ActionFlags::RUNNABLE) {
+            self.cluster.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
         } else if let (Some(node), false) = (node, optional) {
-            self.reports.info("recurring_op_for_active", || {
+            self.cluster.reports.info("recurring_op_for_active", || {
                 let interval = pcmk_types::interval::readable_interval(op.interval_ms);
-                let (id, node) = (&self[rsc].id, &self[node].name);
+                let (id, node) = (&self.cluster[rsc].id, &self.cluster[node].name);
                 format!("Start {interval}-interval {} for {id} on {node}", op.name)
             });
         }
         if next_role == Role::Promoted {
-            self.actions[monitor].expected_rc = Some("8");
+            self.cluster.actions[monitor].expected_rc = Some("8");
         }
-        if node.is_none() || self[rsc].is(RscFlags::MANAGED) {
+        if node.is_none() || self.cluster[rsc].is(RscFlags::MANAGED) {
             self.order_before(rsc, Task::Start, monitor, STARTED_FIRST);
             self.order_before(rsc, Task::ReloadAgent, monitor, STARTED_FIRST);
             if next_role == Role::Promoted {
                 self.order_before(rsc, Task::Promote, monitor, AFTER);
-            } else if self[rsc].role == Role::Promoted {
+            } else if self.cluster[rsc].role == Role::Promoted {
                 self.order_before(rsc, Task::Demote, monitor, AFTER);
             }
         }
     }
 
-    /// [SCHED-21] Keeps or starts the unpromoted role's recurring operations where a promotion is
-    /// blocked, which is known only after the orders have been applied. An instance that has yet
-    /// to start gets them in the next transition, because SCHED-3 fixes the graph that starts it.
-    pub(crate) fn monitor_blocked_promotions(&mut self) {
-        for UnpromotedOp { rsc, start, op, is_active } in std::mem::take(&mut self.unpromoted_ops) {
-            let node = self[rsc].assigned_node();
-            let demote = self
-                .latest_action(rsc, &Task::Demote, None)
-                .filter(|at| self.belongs_in_graph(*at));
-            let is_blocked = |at: ActionIdx| !self.actions[at].is(ActionFlags::RUNNABLE);
-            if !self.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
-                || is_blocked(start)
-                || self[rsc].running_on.is_empty()
-                || !self[rsc].is(RscFlags::MANAGED)
-                || (self[rsc].role == Role::Promoted && demote.is_none())
-                || mutant::active("SCHED-21/remove")
-                || (is_active && mutant::active("SCHED-21/weaken"))
-            {
-                continue;
-            }
-            let monitor = self.rsc_action(rsc, &op.key, op.name.clone(), node, true);
-            let action = &mut self.actions[monitor];
-            if let Some(task) = action.cancel_task.take() {
-                action.task = task;
-                std::sync::Arc::make_mut(&mut action.meta).remove("operation");
-                // The cancellation may precede the demotion, but the operation follows it.
-                for then in std::mem::take(&mut action.after) {
-                    self.actions[then.action].before.retain(|input| input.action != monitor);
-                }
-            }
-            let reload = self.latest_action(rsc, &Task::ReloadAgent, node);
-            let mut continues = is_active;
-            for first in [Some(start), demote, reload].into_iter().flatten() {
-                if self.belongs_in_graph(first) {
-                    self.actions.order(first, monitor, AFTER);
-                    continues = false;
-                }
-            }
-            self.actions.set_flag(monitor, ActionFlags::OPTIONAL, continues);
-        }
-    }
-
     /// Cancels what recurs in a role that the resource leaves.
     fn cancel_for_role(&mut self, rsc: RscIdx, node: Option<NodeIdx>, op: &Recurring) {
-        let cancel = self.cancel_action(rsc, &op.name, op.interval_ms, node);
-        let after = match (self[rsc].role, self[rsc].next_role) {
+        let cancel = cancel_action(self.cluster, rsc, &op.name, op.interval_ms, node);
+        let after = match (self.cluster[rsc].role, self.cluster[rsc].next_role) {
             (Role::Unpromoted | Role::Started, Role::Promoted) => Task::Promote,
             (Role::Unpromoted | Role::Started, Role::Stopped) => Task::Stop,
             (Role::Promoted, _) => Task::Demote,
@@ -243,11 +205,11 @@ impl Plan {
     }
 
     fn recur_where_inactive(&mut self, rsc: RscIdx, node: Option<NodeIdx>, op: &Recurring) {
-        for other in self.node_order.clone() {
+        for other in self.cluster.node_order.clone() {
             if node == Some(other) {
                 if !self.on(rsc, &op.key, node).is_empty() {
-                    let cancel = self.cancel_action(rsc, &op.name, op.interval_ms, node);
-                    if matches!(self[rsc].next_role, Role::Started | Role::Unpromoted) {
+                    let cancel = cancel_action(self.cluster, rsc, &op.name, op.interval_ms, node);
+                    if matches!(self.cluster[rsc].next_role, Role::Started | Role::Unpromoted) {
                         let how = Relation::UNRUNNABLE_FIRST_BLOCKS;
                         self.order_action(cancel, rsc, Task::Start, how);
                     }
@@ -255,54 +217,100 @@ impl Plan {
                 continue;
             }
             let optional = !self.on(rsc, &op.key, Some(other)).is_empty();
-            let monitor = self.rsc_action(rsc, &op.key, op.name.clone(), Some(other), optional);
-            self.actions[monitor].expected_rc = Some("7");
-            if self[rsc].is(RscFlags::MANAGED) {
-                for probe in self.actions_for(rsc, &Task::Monitor, Some(other)) {
-                    self.actions.order(probe, monitor, Relation::UNRUNNABLE_FIRST_BLOCKS);
+            let monitor =
+                self.cluster.rsc_action(rsc, &op.key, op.name.clone(), Some(other), optional);
+            self.cluster.actions[monitor].expected_rc = Some("7");
+            if self.cluster[rsc].is(RscFlags::MANAGED) {
+                for probe in self.cluster.actions_for(rsc, &Task::Monitor, Some(other)) {
+                    self.cluster.actions.order(probe, monitor, Relation::UNRUNNABLE_FIRST_BLOCKS);
                 }
             }
             self.recur_after_stops(rsc, other, monitor);
             // A controller that exits cancels its monitors, and the DC would wait for their results.
-            if !self[other].online || self[other].unclean || self[other].shutdown {
-                self.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
+            if !self.cluster[other].online
+                || self.cluster[other].unclean
+                || self.cluster[other].shutdown
+            {
+                self.cluster.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
             }
         }
     }
 
     fn recur_after_stops(&mut self, rsc: RscIdx, node: NodeIdx, monitor: ActionIdx) {
-        let managed = self[rsc].is(RscFlags::MANAGED);
-        for stop in self.actions_on(rsc, &Task::Stop, node) {
-            if !self.actions[stop].is(ActionFlags::OPTIONAL)
-                && !self.actions[monitor].is(ActionFlags::OPTIONAL)
+        let managed = self.cluster[rsc].is(RscFlags::MANAGED);
+        for stop in self.cluster.actions_on(rsc, &Task::Stop, node) {
+            if !self.cluster.actions[stop].is(ActionFlags::OPTIONAL)
+                && !self.cluster.actions[monitor].is(ActionFlags::OPTIONAL)
                 && !managed
             {
-                self.actions[monitor].flags.set(ActionFlags::OPTIONAL);
+                self.cluster.actions[monitor].flags.set(ActionFlags::OPTIONAL);
             }
-            if !self.actions[stop].is(ActionFlags::RUNNABLE) {
-                self.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
+            if !self.cluster.actions[stop].is(ActionFlags::RUNNABLE) {
+                self.cluster.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
             }
             if managed {
                 self.add_order(End::of(stop), End::of(monitor), STARTED_FIRST);
             }
         }
     }
+}
 
-    /// The action that cancels what recurs.
-    pub(super) fn cancel_action(
-        &mut self,
-        rsc: RscIdx,
-        task: &Task,
-        interval_ms: u32,
-        node: Option<NodeIdx>,
-    ) -> ActionIdx {
-        let key = op_key(&self[rsc].id, task, interval_ms);
-        let cancel = self.rsc_action(rsc, &key, Task::Cancel, node, false);
-        let action = &mut self.actions[cancel];
-        action.task = Task::Cancel;
-        action.cancel_task = Some(task.clone());
-        action.set_meta("operation", task.as_str());
-        action.set_meta("interval", &interval_ms.to_string());
-        cancel
+/// [SCHED-21] Keeps or starts the unpromoted role's recurring operations where a promotion is
+/// blocked, which is known only after the orders have been applied. An instance that has yet
+/// to start gets them in the next transition, because SCHED-3 fixes the graph that starts it.
+pub(crate) fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<UnpromotedOp>) {
+    for UnpromotedOp { rsc, start, op, is_active } in unpromoted_ops {
+        let node = cluster[rsc].assigned_node();
+        let demote = cluster
+            .latest_action(rsc, &Task::Demote, None)
+            .filter(|at| belongs_in_graph(cluster, *at));
+        let is_blocked = |at: ActionIdx| !cluster.actions[at].is(ActionFlags::RUNNABLE);
+        if !cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
+            || is_blocked(start)
+            || cluster[rsc].running_on.is_empty()
+            || !cluster[rsc].is(RscFlags::MANAGED)
+            || (cluster[rsc].role == Role::Promoted && demote.is_none())
+            || mutant::active("SCHED-21/remove")
+            || (is_active && mutant::active("SCHED-21/weaken"))
+        {
+            continue;
+        }
+        let monitor = cluster.rsc_action(rsc, &op.key, op.name.clone(), node, true);
+        let action = &mut cluster.actions[monitor];
+        if let Some(task) = action.cancel_task.take() {
+            action.task = task;
+            std::sync::Arc::make_mut(&mut action.meta).remove("operation");
+            // The cancellation may precede the demotion, but the operation follows it.
+            for then in std::mem::take(&mut action.after) {
+                cluster.actions[then.action].before.retain(|input| input.action != monitor);
+            }
+        }
+        let reload = cluster.latest_action(rsc, &Task::ReloadAgent, node);
+        let mut continues = is_active;
+        for first in [Some(start), demote, reload].into_iter().flatten() {
+            if belongs_in_graph(cluster, first) {
+                cluster.actions.order(first, monitor, AFTER);
+                continues = false;
+            }
+        }
+        cluster.actions.set_flag(monitor, ActionFlags::OPTIONAL, continues);
     }
+}
+
+/// The action that cancels what recurs.
+pub(super) fn cancel_action(
+    cluster: &mut Cluster,
+    rsc: RscIdx,
+    task: &Task,
+    interval_ms: u32,
+    node: Option<NodeIdx>,
+) -> ActionIdx {
+    let key = op_key(&cluster[rsc].id, task, interval_ms);
+    let cancel = cluster.rsc_action(rsc, &key, Task::Cancel, node, false);
+    let action = &mut cluster.actions[cancel];
+    action.task = Task::Cancel;
+    action.cancel_task = Some(task.clone());
+    action.set_meta("operation", task.as_str());
+    action.set_meta("interval", &interval_ms.to_string());
+    cancel
 }

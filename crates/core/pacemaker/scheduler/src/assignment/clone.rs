@@ -7,20 +7,25 @@ use sched_model::resource::Variant;
 use sched_model::sort::merge_sort;
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
 
-use crate::plan::{Colocation, ColocationIdx, Plan};
+use super::Assigner;
+use super::colocation::same_coloc_value;
+use super::primitive::force_stop;
+use crate::common::resources::max_per_node;
+use crate::constraints::{Colocation, ColocationIdx};
 
-impl Plan {
-    pub(crate) fn assign_clone(
+impl Assigner<'_> {
+    pub(super) fn assign_clone(
         &mut self,
         rsc: RscIdx,
         prefer: Option<NodeIdx>,
         stop_if_fail: bool,
     ) -> Option<NodeIdx> {
-        if !self[rsc].is(RscFlags::UNASSIGNED) || self[rsc].is(RscFlags::ASSIGNING) {
+        if !self.cluster[rsc].is(RscFlags::UNASSIGNED) || self.cluster[rsc].is(RscFlags::ASSIGNING)
+        {
             return None;
         }
-        self[rsc].flags.set(RscFlags::ASSIGNING);
-        if self[rsc].is(RscFlags::PROMOTABLE) {
+        self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
+        if self.cluster[rsc].is(RscFlags::PROMOTABLE) {
             self.add_promotion_scores(rsc);
         }
         for index in self.this_with(rsc) {
@@ -29,49 +34,34 @@ impl Plan {
         for index in self.with_this(rsc) {
             self.add_dependent_scores(index, rsc);
         }
-        self.tell_scores(rsc, "pcmk__clone_assign");
-        let children = self[rsc].children.clone();
+        self.score_log.tell_scores(self.cluster, rsc, "pcmk__clone_assign");
+        let children = self.cluster[rsc].children.clone();
         let children = merge_sort(&children, &mut |a, b| self.compare_instances(a, b));
-        self[rsc].children.clone_from(&children);
-        let (max, node_max) = match &self[rsc].variant {
+        self.cluster[rsc].children.clone_from(&children);
+        let (max, node_max) = match &self.cluster[rsc].variant {
             Variant::Clone(clone) => (clone.max, clone.node_max),
             _ => (0, 0),
         };
         self.assign_instances(rsc, &children, max, node_max);
-        if self[rsc].is(RscFlags::PROMOTABLE) {
+        if self.cluster[rsc].is(RscFlags::PROMOTABLE) {
             self.set_instance_roles(rsc);
         }
-        self[rsc].flags.clear(RscFlags::UNASSIGNED | RscFlags::ASSIGNING);
+        self.cluster[rsc].flags.clear(RscFlags::UNASSIGNED | RscFlags::ASSIGNING);
         None
-    }
-
-    pub(crate) fn apply_clone_location(&mut self, rsc: RscIdx, location: usize) {
-        self.apply_own_location(rsc, location);
-        for instance in self[rsc].children.clone() {
-            self.apply_location(instance, location);
-        }
     }
 
     /// Whether instances of two resources can be paired. [SCHED-25] A mandatory anti-colocation
     /// pairs none, because it concerns every instance.
     fn can_interleave(&self, index: ColocationIdx) -> bool {
         let colocation = &self.colocations[index];
-        let dependent = &self[colocation.dependent];
+        let dependent = &self.cluster[colocation.dependent];
         let is_paired_anyway = mutant::active("SCHED-25/remove")
             || dependent.is(RscFlags::PROMOTABLE) && mutant::active("SCHED-25/weaken");
         dependent.kind() > Kind::Group
             && (colocation.score > -INFINITY || is_paired_anyway)
             && is_true(dependent.meta("interleave"))
-            && self.max_per_node(colocation.dependent) == self.max_per_node(colocation.primary)
-    }
-
-    /// How many instances of a resource may be on a node.
-    pub(crate) fn max_per_node(&self, rsc: RscIdx) -> i32 {
-        match &self[rsc].variant {
-            Variant::Primitive | Variant::Group(_) => 1,
-            Variant::Clone(clone) => clone.node_max,
-            Variant::Bundle(bundle) => bundle.per_host,
-        }
+            && max_per_node(self.cluster, colocation.dependent)
+                == max_per_node(self.cluster, colocation.primary)
     }
 
     /// [SCHED-36] An instance that is already assigned stays on its node, so a colocation of its
@@ -82,32 +72,33 @@ impl Plan {
         primaries: &[(NodeIdx, i32)],
         colocation: &Colocation,
     ) -> i32 {
-        let node = self.location(dependent, Whence::Assigned);
+        let node = self.cluster.location(dependent, Whence::Assigned);
         let value = |node| self.coloc_attr(node, &colocation.attribute, dependent);
         let is_apart = node.is_some_and(|own| {
-            !primaries.iter().any(|(other, _)| Self::same_coloc_value(value(own), value(*other)))
+            !primaries.iter().any(|(other, _)| same_coloc_value(value(own), value(*other)))
         });
         let is_missed = mutant::active("SCHED-36/remove")
-            || mutant::active("SCHED-36/weaken") && self[dependent].role == Role::Promoted;
+            || mutant::active("SCHED-36/weaken") && self.cluster[dependent].role == Role::Promoted;
         if colocation.dependent_role != Role::Promoted || !is_apart || is_missed {
             return 0;
         }
-        self[dependent].priority = -INFINITY;
+        self.cluster[dependent].priority = -INFINITY;
         -INFINITY
     }
 
-    pub(crate) fn colocate_with_clone(
+    pub(super) fn colocate_with_clone(
         &mut self,
         dependent: RscIdx,
         clone: RscIdx,
         index: ColocationIdx,
     ) -> i32 {
-        if self[clone].is(RscFlags::UNASSIGNED) {
+        if self.cluster[clone].is(RscFlags::UNASSIGNED) {
             return 0;
         }
         let colocation = self.colocations[index].clone();
-        if self[clone].is(RscFlags::PROMOTABLE) && colocation.primary_role != Role::Unknown {
-            if self[dependent].is(RscFlags::UNASSIGNED) {
+        if self.cluster[clone].is(RscFlags::PROMOTABLE) && colocation.primary_role != Role::Unknown
+        {
+            if self.cluster[dependent].is(RscFlags::UNASSIGNED) {
                 self.update_with_promotable(dependent, clone, index);
                 return 0;
             }
@@ -121,32 +112,32 @@ impl Plan {
                 return self.apply_coloc_to(dependent, instance, index);
             }
             if mandatory {
-                self.reports.log_notice("pcmk__clone_apply_coloc_score", || {
-                    let (id, clone) = (&self[dependent].id, &self[clone].id);
+                self.cluster.reports.log_notice("pcmk__clone_apply_coloc_score", || {
+                    let (id, clone) = (&self.cluster[dependent].id, &self.cluster[clone].id);
                     format!(
                         "{id} cannot run because it cannot interleave with any instance of {clone}"
                     )
                 });
                 self.because_of_colocation(index);
-                self.refuse(dependent);
-                self.assign_to(dependent, None, true, true);
+                self.cluster.refuse(dependent);
+                force_stop(self.cluster, dependent);
             }
             return 0;
         }
         if mandatory {
-            let nodes: Vec<(NodeIdx, i32)> = self[clone]
+            let nodes: Vec<(NodeIdx, i32)> = self.cluster[clone]
                 .children
                 .iter()
-                .filter(|instance| !self.any_has(**instance, RscFlags::BLOCKED))
-                .filter_map(|instance| self.location(*instance, Whence::Assigned))
+                .filter(|instance| !self.cluster.any_has(**instance, RscFlags::BLOCKED))
+                .filter_map(|instance| self.cluster.location(*instance, Whence::Assigned))
                 .map(|node| (node, 0))
                 .collect();
             self.intersect_nodes(dependent, &nodes, false);
             self.because_of_colocation(index);
-            self.settle(dependent);
+            self.cluster.settle(dependent);
             return self.forbid_promotion_without(dependent, &nodes, &colocation);
         }
-        let instances = self[clone].children.clone();
+        let instances = self.cluster[clone].children.clone();
         instances.into_iter().fold(0, |delta, instance| {
             add_scores(delta, self.apply_coloc_from(dependent, instance, index))
         })

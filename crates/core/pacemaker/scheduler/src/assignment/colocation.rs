@@ -4,7 +4,12 @@ use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::node_table::NodeTable;
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx};
 
-use crate::plan::{Colocation, ColocationIdx, Plan};
+use super::Assigner;
+use crate::causes::colocation_cause;
+use crate::common::nodes::any_usable;
+use crate::constraints::{Colocation, ColocationIdx};
+use crate::criteria::location::apply_own_location;
+use crate::detail_log::{log_if_violated, log_rollback};
 
 /// The score of a node that a dependent would not want though it was wanted.
 const UNWANTED: i32 = -INFINITY * 100;
@@ -68,54 +73,50 @@ fn factor_of(score: i32) -> f32 {
     score as f32 / INFINITY as f32
 }
 
-impl Plan {
+impl Assigner<'_> {
     /// Whether a dependent has a say in where what it depends on runs.
-    pub(crate) fn has_influence(&self, index: ColocationIdx, rsc: Option<RscIdx>) -> bool {
+    pub(super) fn has_influence(&self, index: ColocationIdx, rsc: Option<RscIdx>) -> bool {
         let colocation = &self.colocations[index];
-        let rsc = &self[rsc.unwrap_or(colocation.primary)];
-        if self[colocation.dependent].is(RscFlags::REMOTE_NESTING_ALLOWED)
+        let rsc = &self.cluster[rsc.unwrap_or(colocation.primary)];
+        if self.cluster[colocation.dependent].is(RscFlags::REMOTE_NESTING_ALLOWED)
             && !rsc.is(RscFlags::FAILED)
             && rsc.running_on.len() == 1
         {
             return false;
         }
         let is_deferred = || {
-            let dependent = self.uber_parent(colocation.dependent);
-            self.deferred.contains(&dependent) && dependent != self.uber_parent(colocation.primary)
+            let dependent = self.cluster.uber_parent(colocation.dependent);
+            self.deferred.contains(&dependent)
+                && dependent != self.cluster.uber_parent(colocation.primary)
         };
         (colocation.influence || rsc.running_on.is_empty())
             && (self.deferred.is_empty() || !is_deferred())
     }
 
     /// An attribute by which nodes count as one for a resource.
-    pub(crate) fn coloc_attr(&self, node: NodeIdx, attr: &str, rsc: RscIdx) -> Option<&str> {
-        let inside = self.is_bundle_node(node)
-            && self.is_bundled(rsc)
-            && Some(self.uber_parent(rsc)) == self.bundled_resource(rsc);
-        let target =
-            if inside { Some("host") } else { self[rsc].meta("container-attribute-target") };
-        self.node_attr(node, attr, target, true)
-    }
-
-    pub(super) fn same_coloc_value(one: Option<&str>, two: Option<&str>) -> bool {
-        match (one, two) {
-            (None, None) => true,
-            (Some(one), Some(two)) => one.eq_ignore_ascii_case(two),
-            _ => false,
-        }
+    pub(super) fn coloc_attr(&self, node: NodeIdx, attr: &str, rsc: RscIdx) -> Option<&str> {
+        let inside = self.cluster.is_bundle_node(node)
+            && self.cluster.is_bundled(rsc)
+            && Some(self.cluster.uber_parent(rsc)) == self.cluster.bundled_resource(rsc);
+        let target = if inside {
+            Some("host")
+        } else {
+            self.cluster[rsc].meta("container-attribute-target")
+        };
+        self.cluster.node_attr(node, attr, target, true)
     }
 
     /// Whose role counts: of a replica's container, that of what is inside.
     fn role_holder(&self, rsc: RscIdx) -> RscIdx {
-        if self[rsc].is(RscFlags::REPLICA_CONTAINER) {
-            self.in_container(rsc).unwrap_or(rsc)
+        if self.cluster[rsc].is(RscFlags::REPLICA_CONTAINER) {
+            self.cluster.in_container(rsc).unwrap_or(rsc)
         } else {
             rsc
         }
     }
 
     /// Whether a colocation decides where the dependent runs.
-    pub(crate) fn affects_location(
+    pub(super) fn affects_location(
         &self,
         dependent: RscIdx,
         primary: RscIdx,
@@ -132,23 +133,24 @@ impl Plan {
         preview: bool,
     ) -> Affects {
         let colocation = &self.colocations[index];
-        if !preview && self[primary].is(RscFlags::UNASSIGNED) {
+        if !preview && self.cluster[primary].is(RscFlags::UNASSIGNED) {
             return Affects::Nothing;
         }
         let holder = self.role_holder(dependent);
-        let in_promotable =
-            self[holder].parent.is_some_and(|parent| self[parent].is(RscFlags::PROMOTABLE));
+        let in_promotable = self.cluster[holder]
+            .parent
+            .is_some_and(|parent| self.cluster[parent].is(RscFlags::PROMOTABLE));
         if colocation.dependent_role >= Role::Unpromoted
             && in_promotable
-            && !self[holder].is(RscFlags::UNASSIGNED)
+            && !self.cluster[holder].is(RscFlags::UNASSIGNED)
         {
             return Affects::Role;
         }
-        if !preview && !self[dependent].is(RscFlags::UNASSIGNED) {
+        if !preview && !self.cluster[dependent].is(RscFlags::UNASSIGNED) {
             return Affects::Nothing;
         }
         let role_fits =
-            |role: Role, rsc: RscIdx| role == Role::Unknown || role == self[rsc].next_role;
+            |role: Role, rsc: RscIdx| role == Role::Unknown || role == self.cluster[rsc].next_role;
         if role_fits(colocation.dependent_role, holder)
             && role_fits(colocation.primary_role, self.role_holder(primary))
         {
@@ -158,7 +160,7 @@ impl Plan {
         }
     }
 
-    pub(crate) fn colocate_primitives(
+    pub(super) fn colocate_primitives(
         &mut self,
         dependent: RscIdx,
         primary: RscIdx,
@@ -166,7 +168,7 @@ impl Plan {
     ) -> i32 {
         match self.affects(dependent, primary, index, false) {
             Affects::Nothing => {
-                self.log_if_violated(dependent, primary, index);
+                log_if_violated(self.cluster, dependent, primary, &self.colocations[index]);
                 0
             }
             Affects::Role => self.colocate_priority(dependent, primary, index),
@@ -179,16 +181,16 @@ impl Plan {
 
     fn colocate_scores(&mut self, dependent: RscIdx, primary: RscIdx, index: ColocationIdx) {
         let Colocation { score, attribute, .. } = self.colocations[index].clone();
-        let primary_node = self[primary].assigned_node();
+        let primary_node = self.cluster[primary].assigned_node();
         if primary_node.is_none() && score < 0 {
             return;
         }
-        let mut work = self[dependent].allowed.clone();
+        let mut work = self.cluster[dependent].allowed.clone();
         let value = primary_node.and_then(|node| self.coloc_attr(node, &attribute, primary));
         for (node, entry) in work.iter_mut() {
             if primary_node.is_none() {
                 entry.score = add_scores(-score, entry.score);
-            } else if Self::same_coloc_value(self.coloc_attr(node, &attribute, dependent), value) {
+            } else if same_coloc_value(self.coloc_attr(node, &attribute, dependent), value) {
                 if score < INFINITY {
                     entry.score = add_scores(score, entry.score);
                 }
@@ -196,12 +198,12 @@ impl Plan {
                 entry.score = -INFINITY;
             }
         }
-        if score.abs() >= INFINITY || self.any_usable(&work) {
-            self[dependent].allowed = work;
+        if score.abs() >= INFINITY || any_usable(self.cluster, &work) {
+            self.cluster[dependent].allowed = work;
             self.because_of_colocation(index);
-            self.settle(dependent);
+            self.cluster.settle(dependent);
         } else {
-            self.log_rollback(dependent, primary);
+            log_rollback(self.cluster, dependent, primary);
         }
     }
 
@@ -213,24 +215,24 @@ impl Plan {
     ) -> i32 {
         let Colocation { score, attribute, dependent_role, primary_role, .. } =
             self.colocations[index].clone();
-        let Some(node) = self[dependent].assigned_node() else { return 0 };
-        let primary_node = self[primary].assigned_node();
+        let Some(node) = self.cluster[dependent].assigned_node() else { return 0 };
+        let primary_node = self.cluster[primary].assigned_node();
         if primary_node.is_some()
             && primary_role != Role::Unknown
-            && primary_role != self[self.role_holder(primary)].next_role
+            && primary_role != self.cluster[self.role_holder(primary)].next_role
         {
             return 0;
         }
         let own = self.coloc_attr(node, &attribute, dependent);
         let other = primary_node.and_then(|node| self.coloc_attr(node, &attribute, primary));
-        let delta = if Self::same_coloc_value(own, other) {
+        let delta = if same_coloc_value(own, other) {
             if dependent_role == Role::Unpromoted { -score } else { score }
         } else if score == INFINITY && dependent_role == Role::Promoted {
             -score
         } else {
             return 0;
         };
-        self[dependent].priority = add_scores(delta, self[dependent].priority);
+        self.cluster[dependent].priority = add_scores(delta, self.cluster[dependent].priority);
         delta
     }
 
@@ -242,19 +244,22 @@ impl Plan {
         rsc: RscIdx,
         alike: &Alike<'_>,
     ) -> i32 {
-        let mark = self.mark(rsc);
+        let mark = self.cluster.mark(rsc);
         let original = self.with_group_locations(index, rsc);
         let mut best = -INFINITY;
         match alike {
             Alike::Node(node) => {
-                let entry = self[rsc].allowed.get(*node).filter(|_| self.is_available(*node));
+                let entry = self.cluster[rsc]
+                    .allowed
+                    .get(*node)
+                    .filter(|_| self.cluster.is_available(*node));
                 best = entry.map_or(best, |entry| entry.score.max(best));
             }
             Alike::Value(attr, value) => {
-                for (node, entry) in self[rsc].allowed.iter() {
+                for (node, entry) in self.cluster[rsc].allowed.iter() {
                     if entry.score > best
-                        && self.is_available(node)
-                        && Self::same_coloc_value(*value, self.coloc_attr(node, attr, rsc))
+                        && self.cluster.is_available(node)
+                        && same_coloc_value(*value, self.coloc_attr(node, attr, rsc))
                     {
                         best = entry.score;
                     }
@@ -262,8 +267,8 @@ impl Plan {
             }
         }
         if let Some(original) = original {
-            self[rsc].allowed = original;
-            self.take_back(rsc, mark);
+            self.cluster[rsc].allowed = original;
+            self.cluster.take_back(rsc, mark);
         }
         best
     }
@@ -279,21 +284,24 @@ impl Plan {
         if colocation.dependent != rsc || !colocation.explicit {
             return None;
         }
-        let group = self[rsc].parent.filter(|parent| self[*parent].kind() == Kind::Group)?;
-        if self[group].children.first() == Some(&rsc) {
+        let group = self.cluster[rsc]
+            .parent
+            .filter(|parent| self.cluster[*parent].kind() == Kind::Group)?;
+        if self.cluster[group].children.first() == Some(&rsc) {
             return None;
         }
-        let original = self[rsc].allowed.clone();
+        let original = self.cluster[rsc].allowed.clone();
         for location in (0..self.locations.len()).rev() {
             if self.locations[location].rsc == group {
-                self.apply_location(rsc, location);
+                // The members of a group are primitives, so there are no children to apply it to.
+                apply_own_location(self.cluster, rsc, &self.locations[location]);
             }
         }
         Some(original)
     }
 
     fn allowed_on_one(&self, rsc: RscIdx) -> bool {
-        self[rsc].allowed.iter().filter(|(_, entry)| entry.score >= 0).take(2).count() == 1
+        self.cluster[rsc].allowed.iter().filter(|(_, entry)| entry.score >= 0).take(2).count() == 1
     }
 
     fn add_matching_scores(
@@ -306,7 +314,7 @@ impl Plan {
     ) {
         let Colocation { attribute, primary, dependent, .. } = self.colocations[index].clone();
         // A guest may count as the node that it is on.
-        let by_node = self.colocations[index].is_by_node() && !self.have_remote_nodes;
+        let by_node = self.colocations[index].is_by_node() && !self.cluster.have_remote_nodes;
         let factor = gather.factor;
         for node in nodes.nodes() {
             let score = if by_node {
@@ -318,7 +326,7 @@ impl Plan {
             };
             if factor < 0.0
                 && score < 0
-                && (self[primary].stickiness >= -score
+                && (self.cluster[primary].stickiness >= -score
                     || !self.has_influence(index, None)
                     || !self.allowed_on_one(dependent))
             {
@@ -339,14 +347,14 @@ impl Plan {
         }
     }
 
-    pub(crate) fn add_own_coloc_scores(&mut self, source: RscIdx, gather: &mut Gather) {
-        if self[source].is(RscFlags::UPDATING_NODES)
+    fn add_own_coloc_scores(&mut self, source: RscIdx, gather: &mut Gather) {
+        if self.cluster[source].is(RscFlags::UPDATING_NODES)
             || !self.may_visit(source, gather.factor)
             || self.adds_nothing(source, gather)
         {
             return;
         }
-        self[source].flags.set(RscFlags::UPDATING_NODES);
+        self.cluster[source].flags.set(RscFlags::UPDATING_NODES);
         let target = match gather.nodes {
             None => source,
             Some(_) => gather.target.unwrap_or(source),
@@ -358,15 +366,15 @@ impl Plan {
                 work
             }
             (Some(nodes), None) => nodes.clone(),
-            (None, _) => self[source].allowed.clone(),
+            (None, _) => self.cluster[source].allowed.clone(),
         };
-        if self.any_usable(&work) {
+        if any_usable(self.cluster, &work) {
             self.gather_further(source, target, work, gather);
         } else if !gather.active {
             gather.nodes = Some(work);
             mend_unwanted(gather);
         }
-        self[source].flags.clear(RscFlags::UPDATING_NODES);
+        self.cluster[source].flags.clear(RscFlags::UPDATING_NODES);
     }
 
     fn gather_further(
@@ -394,17 +402,17 @@ impl Plan {
     }
 
     /// Adds to a resource's scores what depends on it.
-    pub(crate) fn add_dependent_scores(&mut self, index: ColocationIdx, target: RscIdx) {
+    pub(super) fn add_dependent_scores(&mut self, index: ColocationIdx, target: RscIdx) {
         if !self.has_influence(index, None) {
             return;
         }
         let Colocation { dependent, score, .. } = self.colocations[index];
         let mut gather = Gather {
-            nodes: Some(self[target].allowed.clone()),
+            nodes: Some(self.cluster[target].allowed.clone()),
             target: Some(target),
             colocation: Some(index),
             factor: factor_of(score),
-            nonnegative: self[target].kind() == Kind::Clone,
+            nonnegative: self.cluster[target].kind() == Kind::Clone,
             this_with: false,
             active: true,
             something_from: None,
@@ -412,9 +420,9 @@ impl Plan {
         let next = self.skip_to_last_member(dependent, &mut gather).unwrap_or(dependent);
         self.walk_colocations(next, &mut gather);
         if let Some(nodes) = gather.nodes {
-            self[target].allowed = nodes;
+            self.cluster[target].allowed = nodes;
             self.because_of_colocation(index);
-            self.settle(target);
+            self.cluster.settle(target);
         }
     }
 
@@ -449,13 +457,38 @@ impl Plan {
         primary_nodes: &[(NodeIdx, i32)],
         merge: bool,
     ) {
-        for (node, entry) in self[dependent].allowed.iter_mut() {
+        for (node, entry) in self.cluster[dependent].allowed.iter_mut() {
             match primary_nodes.iter().find(|(other, _)| *other == node) {
                 None => entry.score = -INFINITY,
                 Some((_, score)) if merge => entry.score = add_scores(entry.score, *score),
                 Some(_) => {}
             }
         }
+    }
+
+    /// Adds what is colocated with a resource to its scores.
+    pub(super) fn add_coloc_scores(&mut self, rsc: RscIdx, gather: &mut Gather) {
+        match self.cluster[rsc].kind() {
+            Kind::Primitive | Kind::Clone | Kind::Bundle => self.add_own_coloc_scores(rsc, gather),
+            Kind::Group => self.add_group_coloc_scores(rsc, gather),
+        }
+    }
+
+    /// Says that what follows is for a colocation.
+    #[inline]
+    pub(super) fn because_of_colocation(&mut self, index: ColocationIdx) {
+        if self.cluster.reasons.is_some() {
+            let cause = colocation_cause(self.cluster, self.colocations, index);
+            self.cluster.because(|_| cause);
+        }
+    }
+}
+
+pub(super) fn same_coloc_value(one: Option<&str>, two: Option<&str>) -> bool {
+    match (one, two) {
+        (None, None) => true,
+        (Some(one), Some(two)) => one.eq_ignore_ascii_case(two),
+        _ => false,
     }
 }
 

@@ -8,46 +8,44 @@ use std::collections::BTreeMap;
 use pcmk_types::score::INFINITY;
 use sched_model::{RscFlags, RscIdx};
 
+use super::Assigner;
 use super::colocation::Gather;
-use crate::plan::Plan;
+use crate::common::resources::is_colocated_group;
 
 /// The sums for the group that is being placed.
 #[derive(Debug)]
 pub(crate) struct GroupTail {
-    group: RscIdx,
+    pub(super) group: RscIdx,
     last: RscIdx,
     /// For a member, the sum of the scores from there up to the last member but one, by node.
     /// `None` is a ban.
     sums: BTreeMap<RscIdx, Vec<Option<i64>>>,
 }
 
-impl Plan {
+impl Assigner<'_> {
     /// `None` unless the later members keep their scores until they are placed. Call this after
     /// the first member is placed, which may place other resources.
     pub(super) fn group_tail_of(&self, group: RscIdx) -> Option<GroupTail> {
-        let [first, middle @ .., last] = self[group].children.as_slice() else { return None };
-        let is_simple = self.is_colocated_group(group)
-            && self[group].parent.is_none()
-            && !self.have_remote_nodes
-            && self[*first].is(RscFlags::MANAGED)
+        let [first, middle @ .., last] = self.cluster[group].children.as_slice() else {
+            return None;
+        };
+        let is_simple = is_colocated_group(self.cluster, group)
+            && self.cluster[group].parent.is_none()
+            && !self.cluster.have_remote_nodes
+            && self.cluster[*first].is(RscFlags::MANAGED)
             && middle.iter().chain([last]).all(|member| self.only_follows_its_group(*member))
             // Otherwise a walk could return to the group through one of its dependents.
             && (self.this_with(*first).is_empty() || self.with_this(*last).is_empty());
         if !is_simple {
             return None;
         }
-        let (mut sums, mut later) = (BTreeMap::new(), vec![Some(0); self.nodes.len()]);
+        let (mut sums, mut later) = (BTreeMap::new(), vec![Some(0); self.cluster.nodes.len()]);
         for member in middle.iter().rev() {
             let Some(sum) = self.add_member(*member, &later) else { break };
             later.clone_from(&sum);
             sums.insert(*member, sum);
         }
         Some(GroupTail { group, last: *last, sums })
-    }
-
-    /// Whether all members are known to be managed, and only the first to have its own colocations.
-    pub(super) fn has_simple_tail(&self, group: RscIdx) -> bool {
-        self.group_tail.as_ref().is_some_and(|tail| tail.group == group)
     }
 
     /// Adds the members from `member` on in one step, and returns where the walk continues.
@@ -65,21 +63,21 @@ impl Plan {
             let total = sum.map(|sum| i32::try_from(sum + i64::from(entry.score)));
             entry.score = total.map_or(-INFINITY, |total| total.unwrap_or(INFINITY).min(INFINITY));
         }
-        gather.colocation = Some(*self.of[tail.last.at()].this_with.first()?);
+        gather.colocation = Some(*self.colocations.with_dependent(tail.last).first()?);
         gather.nodes = Some(nodes);
         Some(tail.last)
     }
 
     fn only_follows_its_group(&self, member: RscIdx) -> bool {
         let (this_with, with_this) =
-            (&self.of[member.at()].this_with, &self.of[member.at()].with_this);
-        self[member].is(RscFlags::MANAGED)
-            && self[member].is(RscFlags::UNASSIGNED)
+            (self.colocations.with_dependent(member), self.colocations.with_primary(member));
+        self.cluster[member].is(RscFlags::MANAGED)
+            && self.cluster[member].is(RscFlags::UNASSIGNED)
             && this_with.len() == 1
             && with_this.len() <= 1
             && this_with.iter().chain(with_this).all(|index| {
                 let colocation = &self.colocations[*index];
-                let parent = |rsc: RscIdx| self[rsc].parent;
+                let parent = |rsc: RscIdx| self.cluster[rsc].parent;
                 !colocation.explicit && parent(colocation.primary) == parent(colocation.dependent)
             })
     }
@@ -87,11 +85,14 @@ impl Plan {
     /// `None` if a walk would end at this member, or if it has a finite negative score. Scores
     /// saturate, so the order would matter then.
     fn add_member(&self, member: RscIdx, later: &[Option<i64>]) -> Option<Vec<Option<i64>>> {
-        self.of[member.at()].with_this.first().filter(|next| self.has_influence(**next, None))?;
+        self.colocations
+            .with_primary(member)
+            .first()
+            .filter(|next| self.has_influence(**next, None))?;
         let mut sums = vec![None; later.len()];
-        for (node, entry) in self[member].allowed.iter() {
+        for (node, entry) in self.cluster[member].allowed.iter() {
             let score = match entry.score {
-                score if score <= -INFINITY || !self.is_available(node) => continue,
+                score if score <= -INFINITY || !self.cluster.is_available(node) => continue,
                 ..0 => return None,
                 // This outweighs any finite score.
                 INFINITY.. => 2 * INFINITY,

@@ -5,65 +5,64 @@ use std::cmp::Ordering;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::node_table::{Entry, NodeTable};
-use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
+use sched_model::{NodeIdx, RscFlags, RscIdx};
 
+use super::Assigner;
+use super::primitive::unassign;
 use crate::causes;
-use crate::plan::Plan;
+use crate::causes::no_instance_cause;
+use crate::common::resources::{instance_number, top_entry};
 
-impl Plan {
-    /// The entry that a node has for what an instance belongs to.
-    pub(crate) fn top_entry(&self, instance: RscIdx, node: NodeIdx) -> Option<&Entry> {
-        let top = self[instance].parent.unwrap_or(instance);
-        self[top].allowed.get(node)
-    }
-
+impl Assigner<'_> {
     fn can_run_instance(&self, instance: RscIdx, node: NodeIdx, per_node: i32) -> bool {
-        !self[instance].is(RscFlags::REMOVED)
-            && self.is_available(node)
-            && self
-                .top_entry(instance, node)
+        !self.cluster[instance].is(RscFlags::REMOVED)
+            && self.cluster.is_available(node)
+            && top_entry(self.cluster, instance, node)
                 .is_some_and(|entry| entry.score >= 0 && entry.count < per_node)
     }
 
     fn ban_unavailable(&mut self, instance: RscIdx, per_node: i32) {
-        for node in self[instance].allowed.nodes() {
+        for node in self.cluster[instance].allowed.nodes() {
             if self.can_run_instance(instance, node, per_node) {
                 continue;
             }
             let mut banned = vec![instance];
-            banned.extend(self[instance].children.iter().copied());
+            banned.extend(self.cluster[instance].children.iter().copied());
             for rsc in banned {
-                if let Some(entry) = self[rsc].allowed.get_mut(node) {
+                if let Some(entry) = self.cluster[rsc].allowed.get_mut(node) {
                     entry.score = -INFINITY;
-                    let cause = self.reasons.is_some();
-                    let cause = cause.then(|| self.no_instance_cause(instance, node));
-                    self.because(|_| cause.unwrap_or_default());
-                    self.entered(rsc, node, -INFINITY);
+                    let cause = self.cluster.reasons.is_some();
+                    let cause = cause.then(|| no_instance_cause(self.cluster, instance, node));
+                    self.cluster.because(|_| cause.unwrap_or_default());
+                    self.cluster.entered(rsc, node, -INFINITY);
                 }
             }
         }
     }
 
     fn did_fail(&self, rsc: RscIdx) -> bool {
-        self.any_has(rsc, RscFlags::FAILED)
+        self.cluster.any_has(rsc, RscFlags::FAILED)
     }
 
     /// Which of two instances is placed first.
-    pub(crate) fn compare_instances(&mut self, one: RscIdx, two: RscIdx) -> Ordering {
-        let (node1, count1, _) = self.active_node(one);
-        let (node2, count2, _) = self.active_node(two);
+    pub(super) fn compare_instances(&mut self, one: RscIdx, two: RscIdx) -> Ordering {
+        let (node1, count1, _) = self.cluster.active_node(one);
+        let (node2, count2, _) = self.cluster.active_node(two);
         if count1 > 0 && count2 > 0 && count1 != count2 {
             return count1.cmp(&count2);
         }
         let allowed = |rsc: RscIdx, node: Option<NodeIdx>| match node {
             None => (true, None),
             Some(node) => {
-                let fine = self[rsc].allowed.get(node).is_some_and(|entry| entry.score >= 0);
+                let fine =
+                    self.cluster[rsc].allowed.get(node).is_some_and(|entry| entry.score >= 0);
                 (fine, Some(node).filter(|_| fine))
             }
         };
         let ((can1, node1), (can2, node2)) = (allowed(one, node1), allowed(two, node2));
-        let order = can2.cmp(&can1).then_with(|| self[two].priority.cmp(&self[one].priority));
+        let order = can2
+            .cmp(&can1)
+            .then_with(|| self.cluster[two].priority.cmp(&self.cluster[one].priority));
         if order != Ordering::Equal {
             return order;
         }
@@ -73,11 +72,11 @@ impl Plan {
             (Some(_), None) => return Ordering::Less,
             (Some(node1), Some(node2)) => (node1, node2),
         };
-        let order = self.is_available(node2).cmp(&self.is_available(node1));
+        let order = self.cluster.is_available(node2).cmp(&self.cluster.is_available(node1));
         if order != Ordering::Equal {
             return order;
         }
-        let entries = (self.top_entry(one, node1), self.top_entry(two, node2));
+        let entries = (top_entry(self.cluster, one, node1), top_entry(self.cluster, two, node2));
         let order = match entries {
             (None, None) => return Ordering::Equal,
             (None, Some(_)) => return Ordering::Greater,
@@ -87,14 +86,19 @@ impl Plan {
         order
             .then_with(|| self.did_fail(one).cmp(&self.did_fail(two)))
             .then_with(|| self.compare_by_colocation(one, two))
-            .then_with(|| instance_number(&self[one].id).cmp(&instance_number(&self[two].id)))
+            .then_with(|| {
+                instance_number(&self.cluster[one].id).cmp(&instance_number(&self.cluster[two].id))
+            })
     }
 
     fn compare_by_colocation(&mut self, one: RscIdx, two: RscIdx) -> Ordering {
         let mut score = |rsc: RscIdx| -> i32 {
-            let Some(node) = self.current_node(rsc) else { return 0 };
+            let Some(node) = self.cluster.current_node(rsc) else { return 0 };
             let mut table = NodeTable::default();
-            table.insert(node, Entry::scored(self[node].score, self[node].discovery));
+            table.insert(
+                node,
+                Entry::scored(self.cluster[node].score, self.cluster[node].discovery),
+            );
             let table = self.with_parents_colocations(rsc, table);
             table.get(node).map_or(0, |entry| entry.score)
         };
@@ -118,9 +122,9 @@ impl Plan {
     }
 
     fn count_instance(&mut self, instance: RscIdx, node: Option<NodeIdx>) {
-        let top = self[instance].parent.unwrap_or(instance);
+        let top = self.cluster[instance].parent.unwrap_or(instance);
         if let Some(node) = node
-            && let Some(entry) = self[top].allowed.get_mut(node)
+            && let Some(entry) = self.cluster[top].allowed.get_mut(node)
         {
             entry.count += 1;
         }
@@ -132,7 +136,7 @@ impl Plan {
         prefer: Option<NodeIdx>,
         per_node: i32,
     ) -> Option<NodeIdx> {
-        if self[instance].is(RscFlags::ASSIGNING) {
+        if self.cluster[instance].is(RscFlags::ASSIGNING) {
             return None;
         }
         self.ban_unavailable(instance, per_node);
@@ -142,8 +146,8 @@ impl Plan {
     }
 
     fn tables(&self, rsc: RscIdx, into: &mut Vec<(RscIdx, NodeTable, usize)>) {
-        into.push((rsc, self[rsc].allowed.clone(), self.mark(rsc)));
-        for child in &self[rsc].children {
+        into.push((rsc, self.cluster[rsc].allowed.clone(), self.cluster.mark(rsc)));
+        for child in &self.cluster[rsc].children {
             self.tables(*child, into);
         }
     }
@@ -156,18 +160,22 @@ impl Plan {
         per_node: i32,
         available: i32,
     ) -> bool {
-        let entry = self[instance].allowed.get(current);
+        let entry = self.cluster[instance].allowed.get(current);
         // [SCHED-43] Colocations may outweigh a negative score, as they would for a new instance.
         let may_recover = |entry: &Entry| {
-            self.verdict.is_planned && entry.score > -INFINITY && !mutant::active("SCHED-43/remove")
+            self.cluster.verdict.is_planned
+                && entry.score > -INFINITY
+                && !mutant::active("SCHED-43/remove")
         };
-        if !entry.is_some_and(|entry| self.is_usable(current, entry) || may_recover(entry)) {
+        if !entry.is_some_and(|entry| self.cluster.is_usable(current, entry) || may_recover(entry))
+        {
             return false;
         }
         let mut saved = Vec::new();
         self.tables(instance, &mut saved);
-        let parent = self[instance].parent;
-        let saved_parent = parent.map(|parent| (self[parent].allowed.clone(), self.mark(parent)));
+        let parent = self.cluster[instance].parent;
+        let saved_parent =
+            parent.map(|parent| (self.cluster[parent].allowed.clone(), self.cluster.mark(parent)));
         let mut chosen = None;
         let mut reserved = 0;
         while reserved < available {
@@ -176,21 +184,21 @@ impl Plan {
                 break;
             }
             for (rsc, table, mark) in &saved {
-                self[*rsc].allowed.clone_from(table);
-                self.take_back(*rsc, *mark);
+                self.cluster[*rsc].allowed.clone_from(table);
+                self.cluster.take_back(*rsc, *mark);
             }
             if chosen.is_none() {
-                self[instance].flags.set(RscFlags::UNASSIGNED);
+                self.cluster[instance].flags.set(RscFlags::UNASSIGNED);
                 break;
             }
             // One more instance goes elsewhere: its place is kept while looking again.
             reserved += 1;
-            self.unassign(instance);
+            unassign(self.cluster, instance);
             chosen = None;
         }
         if let (Some(parent), Some((saved, mark))) = (parent, saved_parent) {
-            self[parent].allowed = saved;
-            self.take_back(parent, mark);
+            self.cluster[parent].allowed = saved;
+            self.cluster.take_back(parent, mark);
         }
         if chosen.is_none() {
             return false;
@@ -200,24 +208,24 @@ impl Plan {
     }
 
     fn preferred_node(&self, instance: RscIdx, optimal_per_node: i32) -> Option<NodeIdx> {
-        let resource = &self[instance];
+        let resource = &self.cluster[instance];
         if resource.running_on.is_empty()
             || !resource.is(RscFlags::UNASSIGNED)
             || resource.is(RscFlags::FAILED)
         {
             return None;
         }
-        let node = self.current_node(instance)?;
-        if !self.is_available(node) || self[node].score < 0 {
+        let node = self.cluster.current_node(instance)?;
+        if !self.cluster.is_available(node) || self.cluster[node].score < 0 {
             return None;
         }
-        let full =
-            self.top_entry(instance, node).is_some_and(|entry| entry.count >= optimal_per_node);
+        let full = top_entry(self.cluster, instance, node)
+            .is_some_and(|entry| entry.count >= optimal_per_node);
         (!full).then_some(node)
     }
 
     /// Places instances: first those that can stay.
-    pub(crate) fn assign_instances(
+    pub(super) fn assign_instances(
         &mut self,
         collective: RscIdx,
         instances: &[RscIdx],
@@ -225,11 +233,11 @@ impl Plan {
         per_node: i32,
     ) {
         let mut available = 0;
-        for node in self[collective].allowed.nodes() {
-            if let Some(entry) = self[collective].allowed.get_mut(node) {
+        for node in self.cluster[collective].allowed.nodes() {
+            if let Some(entry) = self.cluster[collective].allowed.get_mut(node) {
                 entry.count = 0;
             }
-            available += i32::from(self.is_available(node));
+            available += i32::from(self.cluster.is_available(node));
         }
         let optimal = if available > 0 { (max / available).max(1) } else { 1 };
         let mut assigned = 0;
@@ -237,7 +245,7 @@ impl Plan {
             if assigned >= max {
                 break;
             }
-            if !self[instance].is(RscFlags::UNASSIGNED) {
+            if !self.cluster[instance].is(RscFlags::UNASSIGNED) {
                 continue;
             }
             if let Some(current) = self.preferred_node(instance, optimal)
@@ -247,79 +255,15 @@ impl Plan {
             }
         }
         for instance in instances.iter().copied() {
-            if !self[instance].is(RscFlags::UNASSIGNED) {
+            if !self.cluster[instance].is(RscFlags::UNASSIGNED) {
                 continue;
             }
             if assigned >= max {
-                self.because(|cluster| causes::enough(cluster, collective));
-                self.add_score_everywhere(instance, -INFINITY);
+                self.cluster.because(|cluster| causes::enough(cluster, collective));
+                self.cluster.add_score_everywhere(instance, -INFINITY);
             } else if self.assign_instance(instance, None, per_node).is_some() {
                 assigned += 1;
             }
         }
     }
-
-    /// What stands for instances: of a bundle, its containers.
-    pub(crate) fn instances_of(&self, rsc: RscIdx) -> Vec<RscIdx> {
-        match self[rsc].as_bundle() {
-            Some(bundle) => bundle.replicas.iter().map(|replica| replica.container).collect(),
-            None => self[rsc].children.clone(),
-        }
-    }
-
-    pub(crate) fn instance_matches(
-        &self,
-        instance: RscIdx,
-        node: NodeIdx,
-        role: Role,
-        current: bool,
-    ) -> bool {
-        self.node_in_role(instance, role, current) == Some(node)
-    }
-
-    /// The node of an instance, if the instance has this role and is not blocked.
-    pub(super) fn node_in_role(
-        &self,
-        instance: RscIdx,
-        role: Role,
-        current: bool,
-    ) -> Option<NodeIdx> {
-        let has_role = role == Role::Unknown || role == self.state(instance, current);
-        if !has_role || self.any_has(instance, RscFlags::BLOCKED) {
-            return None;
-        }
-        self.location(instance, if current { Whence::Current } else { Whence::Assigned })
-    }
-
-    /// The instance that another resource's instance is paired with.
-    pub(crate) fn compatible_instance(
-        &self,
-        match_rsc: RscIdx,
-        rsc: RscIdx,
-        role: Role,
-        current: bool,
-    ) -> Option<RscIdx> {
-        let instances = self.instances_of(rsc);
-        let on = |node: NodeIdx| {
-            let mut instances = instances.iter().copied();
-            instances.find(|instance| self.instance_matches(*instance, node, role, current))
-        };
-        let whence = if current { Whence::Current } else { Whence::Assigned };
-        if let Some(node) = self.location(match_rsc, whence) {
-            return on(node);
-        }
-        let nodes = self.preferred_nodes(&self[match_rsc].allowed, None);
-        nodes.into_iter().find_map(on)
-    }
-
-    /// Whether a resource is a clone or a bundle.
-    pub(crate) fn has_instances(&self, rsc: RscIdx) -> bool {
-        self[rsc].kind() >= Kind::Clone
-    }
-}
-
-/// The number of an instance, from its id.
-pub(crate) fn instance_number(id: &str) -> i64 {
-    let at = id.rfind(':').or_else(|| id.rfind('-'));
-    at.map_or(0, |at| pcmk_types::number::integer(&id[at + 1..]).unwrap_or(0))
 }

@@ -4,24 +4,34 @@ use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
-use sched_model::{Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
+use sched_model::{Cluster, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
 
-use crate::plan::{Colocation, Plan};
+use super::Assigner;
+use crate::common::nodes::preferred_nodes;
+use crate::common::resources::{compatible_instance, instance_matches, is_fully_managed};
+use crate::constraints::{Colocation, Orderings};
 
-impl Plan {
+impl Assigner<'_> {
     /// [SCHED-22] The instances in the order in which they are offered the promoted role. Those
     /// that an interleaved order will keep from running come last.
     pub(super) fn promotion_candidates(&self, clone: RscIdx) -> Vec<RscIdx> {
-        let mut instances = self[clone].children.clone();
+        let mut instances = self.cluster[clone].children.clone();
         if mutant::active("SCHED-22/remove") {
             return instances;
         }
         let prerequisites = self.interleaved_prerequisites(clone);
         instances.sort_by_cached_key(|instance| {
-            self.is_fully_managed(*instance)
-                && self.location(*instance, Whence::Assigned).is_some_and(|node| {
+            is_fully_managed(self.cluster, *instance)
+                && self.cluster.location(*instance, Whence::Assigned).is_some_and(|node| {
                     prerequisites.iter().any(|first| self.will_be_absent(*first, node))
-                        || self.missing_partner(clone, &Task::Promote, node).is_some()
+                        || missing_partner(
+                            self.cluster,
+                            self.orderings,
+                            clone,
+                            &Task::Promote,
+                            node,
+                        )
+                        .is_some()
                 })
         });
         instances
@@ -29,57 +39,13 @@ impl Plan {
 
     /// Assigns the clones whose promotions decide where this one can be promoted.
     pub(super) fn assign_promotion_prerequisites(&mut self, clone: RscIdx) {
-        for (first, role) in self.partners(clone, &Task::Promote, false).collect::<Vec<_>>() {
-            if role == Role::Promoted && !self[first].is(RscFlags::ASSIGNING) {
+        for (first, role) in
+            partners(self.cluster, self.orderings, clone, &Task::Promote, false).collect::<Vec<_>>()
+        {
+            if role == Role::Promoted && !self.cluster[first].is(RscFlags::ASSIGNING) {
                 self.assign(first, None, true);
             }
         }
-    }
-
-    /// The clones that an interleaved clone's task needs on the same node, each with its role.
-    /// [SCHED-51] A one-way order can prevent a promotion, but does not concern a promoted instance.
-    fn partners(
-        &self,
-        clone: RscIdx,
-        task: &Task,
-        is_promoted: bool,
-    ) -> impl Iterator<Item = (RscIdx, Role)> {
-        let counts_one_way = self.verdict.is_planned && *task == Task::Promote && !is_promoted;
-        let orders = if is_true(self[clone].meta("interleave")) { &self.orders[..] } else { &[] };
-        orders.iter().filter_map(move |order| {
-            let first =
-                order.first.rsc.filter(|it| *it != clone && self[*it].kind() == Kind::Clone)?;
-            let role = match order.first.task.as_ref()? {
-                Task::Start | Task::Running => Role::Started,
-                Task::Promote | Task::Promoted => Role::Promoted,
-                _ => return None,
-            };
-            let binds = order.then.rsc == Some(clone)
-                && order.then.task.as_ref() == Some(task)
-                && (order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
-                    || order.how.has(Relation::ASYMMETRIC) && counts_one_way);
-            binds.then_some((first, role))
-        })
-    }
-
-    /// An assigned clone that will lack the role that this one's task needs on a node, and that role.
-    pub(crate) fn missing_partner(
-        &self,
-        clone: RscIdx,
-        task: &Task,
-        node: NodeIdx,
-    ) -> Option<(RscIdx, Role)> {
-        let is_promoted = self[clone].children.iter().any(|instance| {
-            self[*instance].running_on.contains(&node)
-                && self.state(*instance, true) == Role::Promoted
-        });
-        self.partners(clone, task, is_promoted).find(|&(first, role)| {
-            let serves = |instance: &RscIdx| {
-                self.location(*instance, Whence::Assigned) == Some(node)
-                    && (role != Role::Promoted || self.state(*instance, false) == role)
-            };
-            !self[first].is(RscFlags::UNASSIGNED) && !self[first].children.iter().any(serves)
-        })
     }
 
     /// The clones that must run on a node, directly or indirectly, for a promotion there.
@@ -87,12 +53,12 @@ impl Plan {
         let (mut found, mut visited) = (vec![clone], 0);
         while let Some(&then) = found.get(visited) {
             visited += 1;
-            if !is_true(self[then].meta("interleave")) {
+            if !is_true(self.cluster[then].meta("interleave")) {
                 continue;
             }
-            for order in self.orders.iter().filter(|order| order.then.rsc == Some(then)) {
+            for order in self.orderings.iter().filter(|order| order.then.rsc == Some(then)) {
                 if let Some(first) = order.first.rsc
-                    && self[first].kind() == Kind::Clone
+                    && self.cluster[first].kind() == Kind::Clone
                     && order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
                     && matches!(order.then.task.as_ref(), Some(Task::Start | Task::Promote))
                     && !found.contains(&first)
@@ -107,40 +73,39 @@ impl Plan {
     /// Whether a clone is certain to have no instance on a node. Until it is assigned, only its
     /// bans are known.
     fn will_be_absent(&self, clone: RscIdx, node: NodeIdx) -> bool {
-        if !self[clone].is(RscFlags::UNASSIGNED) {
-            return !self.locations(clone, Whence::Assigned).contains(&node);
+        if !self.cluster[clone].is(RscFlags::UNASSIGNED) {
+            return !self.cluster.locations(clone, Whence::Assigned).contains(&node);
         }
-        self[clone].allowed.get(node).is_none_or(|entry| entry.score <= -INFINITY)
-            && self.is_fully_managed(clone)
+        self.cluster[clone].allowed.get(node).is_none_or(|entry| entry.score <= -INFINITY)
+            && is_fully_managed(self.cluster, clone)
             && !mutant::active("SCHED-22/weaken")
-    }
-
-    pub(crate) fn is_fully_managed(&self, rsc: RscIdx) -> bool {
-        self[rsc].is(RscFlags::MANAGED)
-            && self[rsc].children.iter().all(|child| self.is_fully_managed(*child))
     }
 
     /// [SCHED-23] The instance of `clone` that an interleaved dependent is colocated with. The
     /// choice ties the dependent to one node, which its other colocations must therefore permit.
     pub(super) fn colocation_partner(&self, dependent: RscIdx, clone: RscIdx) -> Option<RscIdx> {
-        let best = self.compatible_instance(dependent, clone, Role::Unknown, false)?;
-        let colocations = self.this_with(self.uber_parent(dependent));
+        let best = compatible_instance(self.cluster, dependent, clone, Role::Unknown, false)?;
+        let colocations = self.this_with(self.cluster.uber_parent(dependent));
         let is_permitted = |node: NodeIdx| {
             !colocations.iter().any(|index| self.excludes(&self.colocations[*index], node))
         };
-        if !self[dependent].is(RscFlags::UNASSIGNED)
-            || self.location(best, Whence::Assigned).is_some_and(is_permitted)
+        if !self.cluster[dependent].is(RscFlags::UNASSIGNED)
+            || self.cluster.location(best, Whence::Assigned).is_some_and(is_permitted)
             || mutant::active("SCHED-23/remove")
         {
             return Some(best);
         }
-        let allowed = &self[dependent].allowed;
+        let allowed = &self.cluster[dependent].allowed;
         let partner_on = |node: NodeIdx| {
-            allowed.get(node).filter(|entry| self.is_usable(node, entry) && is_permitted(node))?;
-            let mut instances = self[clone].children.iter().copied();
-            instances.find(|instance| self.instance_matches(*instance, node, Role::Unknown, false))
+            allowed
+                .get(node)
+                .filter(|entry| self.cluster.is_usable(node, entry) && is_permitted(node))?;
+            let mut instances = self.cluster[clone].children.iter().copied();
+            instances.find(|instance| {
+                instance_matches(self.cluster, *instance, node, Role::Unknown, false)
+            })
         };
-        self.preferred_nodes(allowed, None).into_iter().find_map(partner_on).or(Some(best))
+        preferred_nodes(self.cluster, allowed, None).into_iter().find_map(partner_on).or(Some(best))
     }
 
     /// Whether a mandatory colocation with an assigned primary keeps its dependent off a node.
@@ -149,17 +114,67 @@ impl Plan {
         if score.abs() < INFINITY
             || dependent_role != Role::Unknown
             || !colocation.is_by_node()
-            || self[primary].is(RscFlags::UNASSIGNED)
+            || self.cluster[primary].is(RscFlags::UNASSIGNED)
             || (score < 0 && mutant::active("SCHED-23/weaken"))
         {
             return false;
         }
-        let matches = |rsc: &RscIdx| self.instance_matches(*rsc, node, primary_role, false);
-        let is_there = match self[primary].kind() {
+        let matches =
+            |rsc: &RscIdx| instance_matches(self.cluster, *rsc, node, primary_role, false);
+        let is_there = match self.cluster[primary].kind() {
             Kind::Primitive | Kind::Group => matches(&primary),
-            Kind::Clone => self[primary].children.iter().any(matches),
+            Kind::Clone => self.cluster[primary].children.iter().any(matches),
             Kind::Bundle => return false,
         };
         is_there != (score > 0)
     }
+}
+
+/// The clones that an interleaved clone's task needs on the same node, each with its role.
+/// [SCHED-51] A one-way order can prevent a promotion, but does not concern a promoted instance.
+fn partners(
+    cluster: &Cluster,
+    orderings: &Orderings,
+    clone: RscIdx,
+    task: &Task,
+    is_promoted: bool,
+) -> impl Iterator<Item = (RscIdx, Role)> {
+    let counts_one_way = cluster.verdict.is_planned && *task == Task::Promote && !is_promoted;
+    let is_interleaved = is_true(cluster[clone].meta("interleave"));
+    let orders = if is_interleaved { orderings.as_slice() } else { &[] };
+    orders.iter().filter_map(move |order| {
+        let first =
+            order.first.rsc.filter(|it| *it != clone && cluster[*it].kind() == Kind::Clone)?;
+        let role = match order.first.task.as_ref()? {
+            Task::Start | Task::Running => Role::Started,
+            Task::Promote | Task::Promoted => Role::Promoted,
+            _ => return None,
+        };
+        let binds = order.then.rsc == Some(clone)
+            && order.then.task.as_ref() == Some(task)
+            && (order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+                || order.how.has(Relation::ASYMMETRIC) && counts_one_way);
+        binds.then_some((first, role))
+    })
+}
+
+/// An assigned clone that will lack the role that this one's task needs on a node, and that role.
+pub(crate) fn missing_partner(
+    cluster: &Cluster,
+    orderings: &Orderings,
+    clone: RscIdx,
+    task: &Task,
+    node: NodeIdx,
+) -> Option<(RscIdx, Role)> {
+    let is_promoted = cluster[clone].children.iter().any(|instance| {
+        cluster[*instance].running_on.contains(&node)
+            && cluster.state(*instance, true) == Role::Promoted
+    });
+    partners(cluster, orderings, clone, task, is_promoted).find(|&(first, role)| {
+        let serves = |instance: &RscIdx| {
+            cluster.location(*instance, Whence::Assigned) == Some(node)
+                && (role != Role::Promoted || cluster.state(*instance, false) == role)
+        };
+        !cluster[first].is(RscFlags::UNASSIGNED) && !cluster[first].children.iter().any(serves)
+    })
 }

@@ -5,10 +5,10 @@
 use sched_model::node_table::NodeTable;
 use sched_model::{Kind, NodeIdx, RscIdx};
 
+use super::Assigner;
 use super::colocation::Gather;
-use crate::plan::Plan;
 
-impl Plan {
+impl Assigner<'_> {
     /// Whether a resource and all that depends on it leave what has been gathered as it is.
     pub(super) fn adds_nothing(&self, source: RscIdx, gather: &mut Gather) -> bool {
         if gather.this_with || gather.nonnegative || gather.colocation.is_none() {
@@ -30,11 +30,13 @@ impl Plan {
     /// these nodes.
     fn first_that_counts(&self, source: RscIdx, nodes: &NodeTable) -> Option<RscIdx> {
         let nodes = nodes.nodes();
-        if self.have_remote_nodes || !nodes.iter().all(|node| self.is_available(*node)) {
+        if self.cluster.have_remote_nodes
+            || !nodes.iter().all(|node| self.cluster.is_available(*node))
+        {
             return Some(source);
         }
         let mut waiting = vec![source];
-        let mut seen = vec![0_u64; self.resources.len().div_ceil(64)];
+        let mut seen = vec![0_u64; self.cluster.resources.len().div_ceil(64)];
         while let Some(rsc) = waiting.pop() {
             let (word, bit) = (&mut seen[rsc.at() / 64], 1 << (rsc.at() % 64));
             if *word & bit != 0 {
@@ -44,7 +46,7 @@ impl Plan {
             if !self.is_indifferent(rsc, &nodes) {
                 return Some(rsc);
             }
-            for index in &self.of[rsc.at()].with_this {
+            for index in self.colocations.with_primary(rsc) {
                 let colocation = &self.colocations[*index];
                 if !colocation.is_by_node() {
                     return Some(rsc);
@@ -57,7 +59,7 @@ impl Plan {
 
     /// Whether a resource would run on each of these nodes as gladly as on any other.
     fn is_indifferent(&self, rsc: RscIdx, nodes: &[NodeIdx]) -> bool {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         resource.kind() == Kind::Primitive
             && resource.parent.is_none()
             && nodes.iter().all(|node| resource.allowed.get(*node).is_some_and(|e| e.score == 0))

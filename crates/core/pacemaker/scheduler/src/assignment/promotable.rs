@@ -1,7 +1,6 @@
 //! Promotion: which instances, and where.
 
 use std::cmp::Ordering;
-use std::sync::Arc;
 
 use pcmk_types::key::clone_strip;
 use pcmk_types::score::{INFINITY, add_scores};
@@ -10,8 +9,13 @@ use sched_model::role::NoQuorum;
 use sched_model::sort::merge_sort;
 use sched_model::{NodeIdx, Role, RscFlags, RscIdx, Whence};
 
+use super::Assigner;
+use super::colocation::same_coloc_value;
 use crate::causes;
-use crate::plan::{Colocation, ColocationIdx, Plan, Told};
+use crate::common::nodes::score_of;
+use crate::common::resources::{compatible_instance, node_in_role};
+use crate::constraints::tickets::ticket_cause;
+use crate::constraints::{Colocation, ColocationIdx};
 
 /// A promotion score, and whether an attribute gave it.
 #[derive(Debug, Clone, Copy, Default)]
@@ -20,13 +24,13 @@ struct Promotion {
     given: bool,
 }
 
-impl Plan {
+impl Assigner<'_> {
     fn active_anonymous(&self, clone: RscIdx, name: &str, node: NodeIdx) -> Option<RscIdx> {
-        self[clone].children.iter().find_map(|child| self.active_inside(*child, name, node))
+        self.cluster[clone].children.iter().find_map(|child| self.active_inside(*child, name, node))
     }
 
     fn active_inside(&self, rsc: RscIdx, name: &str, node: NodeIdx) -> Option<RscIdx> {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         let named = &*resource.id == name || &*resource.def.id == name;
         if named && resource.running_on.contains(&node) {
             return Some(rsc);
@@ -35,18 +39,18 @@ impl Plan {
     }
 
     fn anonymous_known_on(&self, clone: RscIdx, name: &str, node: NodeIdx) -> bool {
-        self[clone].children.iter().any(|child| {
-            let inside = self.in_instance(*child, name);
-            inside.is_some_and(|rsc| self[rsc].known_on.contains(node))
+        self.cluster[clone].children.iter().any(|child| {
+            let inside = self.cluster.in_instance(*child, name);
+            inside.is_some_and(|rsc| self.cluster[rsc].known_on.contains(node))
         })
     }
 
     fn promotion_applies(&self, rsc: RscIdx, node: NodeIdx) -> bool {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         let allowed = || resource.allowed.get(node).is_some_and(|entry| entry.score >= 0);
         if !resource.is(RscFlags::UNIQUE) {
             let name = clone_strip(&resource.id);
-            let clone = self.uber_parent(rsc);
+            let clone = self.cluster.uber_parent(rsc);
             let active = self.active_anonymous(clone, name, node);
             if active == Some(rsc)
                 || (active.is_none() && self.anonymous_known_on(clone, name, node))
@@ -60,14 +64,14 @@ impl Plan {
     }
 
     fn promotion_attr(&self, rsc: RscIdx, node: NodeIdx, name: &str) -> Option<&str> {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         let target = resource.meta("container-attribute-target");
         let assigned = !resource.is(RscFlags::UNASSIGNED);
-        self.node_attr(node, &format!("master-{name}"), target, assigned)
+        self.cluster.node_attr(node, &format!("master-{name}"), target, assigned)
     }
 
     fn promotion_score(&self, rsc: RscIdx, node: NodeIdx) -> Promotion {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         if !resource.children.is_empty() {
             let mut sum = Promotion::default();
             for child in &resource.children {
@@ -89,32 +93,32 @@ impl Plan {
             }
         }
         value.map_or_else(Promotion::default, |value| Promotion {
-            score: self.score_of(value),
+            score: score_of(self.cluster, value),
             given: true,
         })
     }
 
     /// Lets promotion scores count where instances are placed.
     pub(super) fn add_promotion_scores(&mut self, clone: RscIdx) {
-        match &mut self[clone].variant {
+        match &mut self.cluster[clone].variant {
             Variant::Clone(data) if !data.promotion_added => data.promotion_added = true,
             _ => return,
         }
-        for child in self[clone].children.clone() {
-            for node in self[child].allowed.nodes() {
-                if !self.is_available(node) {
+        for child in self.cluster[clone].children.clone() {
+            for node in self.cluster[child].allowed.nodes() {
+                if !self.cluster.is_available(node) {
                     continue;
                 }
                 let score = self.promotion_score(child, node).score;
-                let resource = &mut self[child];
+                let resource = &mut self.cluster[child];
                 if score > 0
                     && let Some(entry) = resource.allowed.get_mut(node)
                 {
                     entry.score = add_scores(entry.score, score);
-                    self.because(|cluster| causes::promotion(cluster, child));
-                    self.entered(child, node, score);
+                    self.cluster.because(|cluster| causes::promotion(cluster, child));
+                    self.cluster.entered(child, node, score);
                 }
-                let resource = &mut self[child];
+                let resource = &mut self.cluster[child];
                 resource.priority = resource.priority.max(score);
             }
         }
@@ -122,10 +126,10 @@ impl Plan {
 
     /// Decides which instances are promoted.
     pub(super) fn set_instance_roles(&mut self, clone: RscIdx) {
-        for (_, entry) in self[clone].allowed.iter_mut() {
+        for (_, entry) in self.cluster[clone].allowed.iter_mut() {
             entry.count = 0;
         }
-        for instance in self[clone].children.clone() {
+        for instance in self.cluster[clone].children.clone() {
             self.set_instance_priority(instance, clone);
         }
         self.sort_promotable(clone);
@@ -134,24 +138,28 @@ impl Plan {
         for instance in self.promotion_candidates(clone) {
             self.set_instance_role(instance, &mut promoted);
         }
-        self.reports.info("pcmk__set_instance_roles", || {
-            let most = self[clone].as_clone().map_or(0, |data| data.promoted_max);
-            format!("{}: Promoted {promoted} instances of a possible {most}", self[clone].id)
+        self.cluster.reports.info("pcmk__set_instance_roles", || {
+            let most = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);
+            format!(
+                "{}: Promoted {promoted} instances of a possible {most}",
+                self.cluster[clone].id
+            )
         });
     }
 
     fn set_instance_priority(&mut self, instance: RscIdx, clone: RscIdx) {
-        if self.state(instance, true) == Role::Started {
+        if self.cluster.state(instance, true) == Role::Started {
             self.call_unpromoted(instance);
         }
-        let Some(chosen) = self.location(instance, Whence::Assigned) else { return };
-        let next_role = self.state(instance, false);
+        let Some(chosen) = self.cluster.location(instance, Whence::Assigned) else { return };
+        let next_role = self.cluster.state(instance, false);
         match next_role {
             Role::Started | Role::Unknown => {
                 let promotion = self.promotion_score(instance, chosen);
-                self[instance].priority = if promotion.given { promotion.score } else { -1 };
+                self.cluster[instance].priority =
+                    if promotion.given { promotion.score } else { -1 };
             }
-            Role::Unpromoted | Role::Stopped => self[instance].priority = -INFINITY,
+            Role::Unpromoted | Role::Stopped => self.cluster[instance].priority = -INFINITY,
             Role::Promoted => {}
         }
         for whose in [instance, clone] {
@@ -161,9 +169,9 @@ impl Plan {
             let primary = self.colocations[index].primary;
             self.apply_coloc_to(instance, primary, index);
             self.because_of_colocation(index);
-            self.settle_tree(instance);
+            self.cluster.settle_tree(instance);
         }
-        let resource = &mut self[instance];
+        let resource = &mut self.cluster[instance];
         resource.sort_index = resource.priority;
         if next_role == Role::Promoted {
             resource.sort_index = INFINITY;
@@ -171,16 +179,16 @@ impl Plan {
     }
 
     fn call_unpromoted(&mut self, rsc: RscIdx) {
-        if self[rsc].role == Role::Started {
-            self[rsc].role = Role::Unpromoted;
+        if self.cluster[rsc].role == Role::Started {
+            self.cluster[rsc].role = Role::Unpromoted;
         }
-        for child in self[rsc].children.clone() {
+        for child in self.cluster[rsc].children.clone() {
             self.call_unpromoted(child);
         }
     }
 
     fn apply_promoted_locations(&mut self, instance: RscIdx, whose: RscIdx, chosen: NodeIdx) {
-        for location in self.of[whose.at()].locations.clone().into_iter().rev() {
+        for &location in self.locations.of(whose).iter().rev() {
             let location = &self.locations[location];
             if location.role != Role::Promoted {
                 continue;
@@ -188,54 +196,55 @@ impl Plan {
             // Nodes of a rule were put in front of each other.
             let here = location.nodes.iter().rev().find(|(node, _)| *node == chosen);
             if let Some((_, score)) = here.copied() {
-                self[instance].priority = add_scores(self[instance].priority, score);
+                self.cluster[instance].priority =
+                    add_scores(self.cluster[instance].priority, score);
             }
         }
     }
 
     fn sort_promotable(&mut self, clone: RscIdx) {
-        match &mut self[clone].variant {
+        match &mut self.cluster[clone].variant {
             Variant::Clone(data) if !data.promotion_constrained => {
                 data.promotion_constrained = true;
             }
             _ => return,
         }
-        self[clone].flags.set(RscFlags::UPDATING_NODES);
-        for child in self[clone].children.clone() {
-            let index = self[child].sort_index;
-            let chosen = self.location(child, Whence::Assigned);
+        self.cluster[clone].flags.set(RscFlags::UPDATING_NODES);
+        for child in self.cluster[clone].children.clone() {
+            let index = self.cluster[child].sort_index;
+            let chosen = self.cluster.location(child, Whence::Assigned);
             if index >= 0
                 && let Some(chosen) = chosen
-                && let Some(entry) = self[clone].allowed.get_mut(chosen)
+                && let Some(entry) = self.cluster[clone].allowed.get_mut(chosen)
             {
                 entry.score = add_scores(index, entry.score);
-                self.because(|cluster| causes::promotion(cluster, child));
-                self.entered(clone, chosen, index);
+                self.cluster.because(|cluster| causes::promotion(cluster, child));
+                self.cluster.entered(clone, chosen, index);
             }
         }
         for index in self.with_this(clone) {
             let Colocation { dependent, primary_role, .. } = self.colocations[index];
             if primary_role == Role::Promoted && self.has_influence(index, None) {
-                let table = self[clone].allowed.clone();
+                let table = self.cluster[clone].allowed.clone();
                 let table = self.gather_into(table, clone, dependent, index, true, true);
-                self[clone].allowed = table;
+                self.cluster[clone].allowed = table;
                 self.because_of_colocation(index);
-                self.settle(clone);
+                self.cluster.settle(clone);
             }
         }
         self.require_promotion_tickets(clone);
-        for child in self[clone].children.clone() {
+        for child in self.cluster[clone].children.clone() {
             self.set_sort_index(child, clone);
         }
-        let children = self[clone].children.clone();
+        let children = self.cluster[clone].children.clone();
         let sorted = merge_sort(&children, &mut |a, b| self.compare_promotable(a, b));
-        self[clone].children = sorted;
-        self[clone].flags.clear(RscFlags::UPDATING_NODES);
+        self.cluster[clone].children = sorted;
+        self.cluster[clone].flags.clear(RscFlags::UPDATING_NODES);
     }
 
     fn set_sort_index(&mut self, child: RscIdx, clone: RscIdx) {
-        let chosen = self.location(child, Whence::Assigned);
-        let resource = &self[child];
+        let chosen = self.cluster.location(child, Whence::Assigned);
+        let resource = &self.cluster[child];
         let index = if !resource.is(RscFlags::MANAGED) && resource.next_role == Role::Promoted {
             INFINITY
         } else {
@@ -243,47 +252,51 @@ impl Plan {
                 None => -INFINITY,
                 Some(_) if resource.sort_index < 0 => resource.sort_index,
                 Some(chosen) => {
-                    let entry = self[clone].allowed.get(chosen);
+                    let entry = self.cluster[clone].allowed.get(chosen);
                     entry.map_or(resource.sort_index, |entry| entry.score)
                 }
             }
         };
-        self[child].sort_index = index;
+        self.cluster[child].sort_index = index;
     }
 
     fn compare_promotable(&mut self, one: RscIdx, two: RscIdx) -> Ordering {
-        let by_index = self[two].sort_index.cmp(&self[one].sort_index);
+        let by_index = self.cluster[two].sort_index.cmp(&self.cluster[one].sort_index);
         by_index
-            .then_with(|| self.state(two, true).cmp(&self.state(one, true)))
+            .then_with(|| self.cluster.state(two, true).cmp(&self.cluster.state(one, true)))
             .then_with(|| self.compare_instances(one, two))
     }
 
     fn set_instance_role(&mut self, instance: RscIdx, promoted: &mut i32) {
-        let clone = self.uber_parent(instance);
-        self.tell_promotion_score(instance);
-        let max = self[clone].as_clone().map_or(0, |data| data.promoted_max);
-        let more = *promoted < max || !self[clone].is(RscFlags::MANAGED);
-        let chosen = match self[instance].sort_index < 0 || !more {
+        let clone = self.cluster.uber_parent(instance);
+        self.score_log.tell_promotion_score(self.cluster, instance);
+        let max = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);
+        let more = *promoted < max || !self.cluster[clone].is(RscFlags::MANAGED);
+        let chosen = match self.cluster[instance].sort_index < 0 || !more {
             true => None,
             false => self.promotion_node(instance),
         };
-        let frozen = self[instance].role < Role::Promoted
-            && !self.quorate
-            && self.options.no_quorum == NoQuorum::Freeze;
+        let frozen = self.cluster[instance].role < Role::Promoted
+            && !self.cluster.quorate
+            && self.cluster.options.no_quorum == NoQuorum::Freeze;
         if frozen && chosen.is_some() {
-            self.reports.log_notice("set_instance_role", || {
-                format!("Clone instance {} cannot be promoted without quorum", self[instance].id)
+            self.cluster.reports.log_notice("set_instance_role", || {
+                format!(
+                    "Clone instance {} cannot be promoted without quorum",
+                    self.cluster[instance].id
+                )
             });
         }
         match chosen.filter(|_| !frozen) {
             None => self.set_next_unpromoted(instance),
             Some(chosen) => {
-                if let Some(entry) = self[clone].allowed.get_mut(chosen) {
+                if let Some(entry) = self.cluster[clone].allowed.get_mut(chosen) {
                     entry.count += 1;
                 }
-                self.reports.info("set_instance_role", || {
-                    let (id, role) = (&self[instance].id, self[instance].role.text());
-                    format!("Choosing {id} ({role}) on {} for promotion", self[chosen].name)
+                self.cluster.reports.info("set_instance_role", || {
+                    let (id, role) =
+                        (&self.cluster[instance].id, self.cluster[instance].role.text());
+                    format!("Choosing {id} ({role}) on {} for promotion", self.cluster[chosen].name)
                 });
                 self.set_next_promoted(instance);
                 *promoted += 1;
@@ -291,53 +304,43 @@ impl Plan {
         }
     }
 
-    fn tell_promotion_score(&mut self, instance: RscIdx) {
-        if !self.telling.scores {
-            return;
-        }
-        let (rsc, score) = (Arc::clone(&self[instance].id), self[instance].sort_index);
-        let node = self.location(instance, Whence::Assigned);
-        let node = node.map(|node| Arc::clone(&self[node].name));
-        self.tell(Told::Promotion { rsc, node, score });
-    }
-
     /// Where an instance would be promoted, if it can be.
     fn promotion_node(&self, rsc: RscIdx) -> Option<NodeIdx> {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         if resource.children.iter().any(|child| self.promotion_node(*child).is_none()) {
             return None;
         }
-        let node = self.location(rsc, Whence::Assigned)?;
+        let node = self.cluster.location(rsc, Whence::Assigned)?;
         let managed = resource.is(RscFlags::MANAGED);
         if managed {
-            let host_assigned = self
-                .guest_container(node)
-                .is_none_or(|container| self.location(container, Whence::Assigned).is_some());
-            if resource.priority < 0 || !self.is_available(node) || !host_assigned {
+            let host_assigned = self.cluster.guest_container(node).is_none_or(|container| {
+                self.cluster.location(container, Whence::Assigned).is_some()
+            });
+            if resource.priority < 0 || !self.cluster.is_available(node) || !host_assigned {
                 return None;
             }
-        } else if self.state(rsc, true) != Role::Promoted {
+        } else if self.cluster.state(rsc, true) != Role::Promoted {
             return None;
         }
-        let clone = self.uber_parent(rsc);
-        let entry = self[clone].allowed.get(node)?;
-        let per_node = self[clone].as_clone().map_or(0, |data| data.promoted_node_max);
+        let clone = self.cluster.uber_parent(rsc);
+        let entry = self.cluster[clone].allowed.get(node)?;
+        let per_node = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_node_max);
         (entry.count < per_node || !managed).then_some(node)
     }
 
     fn set_next_unpromoted(&mut self, rsc: RscIdx) {
-        let stopped = self.locations(rsc, Whence::Assigned).is_empty();
-        self[rsc].next_role = if stopped { Role::Stopped } else { Role::Unpromoted };
-        for child in self[rsc].children.clone() {
+        let stopped = self.cluster.locations(rsc, Whence::Assigned).is_empty();
+        self.cluster[rsc].next_role = if stopped { Role::Stopped } else { Role::Unpromoted };
+        for child in self.cluster[rsc].children.clone() {
             self.set_next_unpromoted(child);
         }
     }
 
     fn set_next_promoted(&mut self, rsc: RscIdx) {
-        if self[rsc].next_role == Role::Unknown {
-            self[rsc].next_role = Role::Promoted;
+        if self.cluster[rsc].next_role == Role::Unknown {
+            self.cluster[rsc].next_role = Role::Promoted;
         }
-        for child in self[rsc].children.clone() {
+        for child in self.cluster[rsc].children.clone() {
             self.set_next_promoted(child);
         }
     }
@@ -352,14 +355,14 @@ impl Plan {
         let Colocation { score, attribute, dependent_role, primary_role, .. } =
             self.colocations[index].clone();
         let mut affected = Vec::new();
-        for instance in self[clone].children.clone() {
-            let Some(node) = self.location(instance, Whence::Assigned) else { continue };
-            if self.state(instance, false) != primary_role {
+        for instance in self.cluster[clone].children.clone() {
+            let Some(node) = self.cluster.location(instance, Whence::Assigned) else { continue };
+            if self.cluster.state(instance, false) != primary_role {
                 continue;
             }
             if score < INFINITY {
                 let value = self.coloc_attr(node, &attribute, clone).map(str::to_owned);
-                let mut allowed = self[dependent].allowed.clone();
+                let mut allowed = self.cluster[dependent].allowed.clone();
                 for (other, entry) in allowed.iter_mut() {
                     let own = self.coloc_attr(other, &attribute, dependent);
                     let same = match (&value, own) {
@@ -371,9 +374,9 @@ impl Plan {
                         entry.score = add_scores(entry.score, score);
                     }
                 }
-                self[dependent].allowed = allowed;
+                self.cluster[dependent].allowed = allowed;
                 self.because_of_colocation(index);
-                self.settle(dependent);
+                self.cluster.settle(dependent);
             }
             let node_score = self.assigned_score(instance);
             affected.insert(0, (node, node_score));
@@ -382,13 +385,13 @@ impl Plan {
         {
             self.intersect_nodes(dependent, &affected, true);
             self.because_of_colocation(index);
-            self.settle(dependent);
+            self.cluster.settle(dependent);
         }
     }
 
     /// The score with which an instance, or what is in it, was placed on a node.
     fn assigned_score(&self, rsc: RscIdx) -> i32 {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         if let Some(first) = resource.children.first() {
             return self.assigned_score(*first);
         }
@@ -403,11 +406,11 @@ impl Plan {
     ) -> i32 {
         let score = self.colocations[index].score;
         if self.has_colocated_instance(dependent, clone, index) {
-            self[dependent].priority = add_scores(self[dependent].priority, score);
+            self.cluster[dependent].priority = add_scores(self.cluster[dependent].priority, score);
             return score;
         }
         if score >= INFINITY {
-            self[dependent].priority = -INFINITY;
+            self.cluster[dependent].priority = -INFINITY;
             return -INFINITY;
         }
         0
@@ -424,17 +427,29 @@ impl Plan {
         let colocation = &self.colocations[index];
         let role = colocation.primary_role;
         if colocation.is_by_node() {
-            return self.compatible_instance(dependent, clone, role, false).is_some();
+            return compatible_instance(self.cluster, dependent, clone, role, false).is_some();
         }
-        let candidates = match self.location(dependent, Whence::Assigned) {
+        let candidates = match self.cluster.location(dependent, Whence::Assigned) {
             Some(node) => vec![node],
-            None => self[dependent].allowed.nodes(),
+            None => self.cluster[dependent].allowed.nodes(),
         };
-        self[clone].children.iter().any(|instance| {
+        self.cluster[clone].children.iter().any(|instance| {
             let value = |node| self.coloc_attr(node, &colocation.attribute, *instance);
-            self.node_in_role(*instance, role, false).is_some_and(|own| {
-                candidates.iter().any(|node| Self::same_coloc_value(value(own), value(*node)))
+            node_in_role(self.cluster, *instance, role, false).is_some_and(|own| {
+                candidates.iter().any(|node| same_coloc_value(value(own), value(*node)))
             })
         })
+    }
+
+    /// Without its ticket, nothing of a clone is promoted.
+    fn require_promotion_tickets(&mut self, clone: RscIdx) {
+        let needs = self.ticket_needs.of(clone);
+        for need in needs.iter().filter(|need| need.role == Role::Promoted) {
+            let ticket = self.cluster.tickets.get(&need.ticket);
+            if ticket.is_none_or(|ticket| !ticket.granted || ticket.standby) {
+                self.cluster.because(|cluster| ticket_cause(cluster, need));
+                self.cluster.add_score_everywhere(clone, -INFINITY);
+            }
+        }
     }
 }

@@ -1,20 +1,17 @@
 //! Utilization: whether there is room.
 
-use std::cmp::Ordering;
 use std::sync::Arc;
 
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::node::Capacity;
 use sched_model::options::Placement;
-use sched_model::{Kind, NodeIdx, RscFlags, RscIdx};
+use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
 
+use super::Assigner;
 use crate::causes;
-use crate::plan::{Plan, Told};
-
-fn amount(capacity: &Capacity, name: &str) -> i32 {
-    capacity.get(name).copied().unwrap_or(0)
-}
+use crate::common::nodes::{amount, compare_capacities};
+use crate::common::resources::is_colocated_group;
 
 fn add(capacity: &mut Capacity, what: &Capacity) {
     for (name, value) in what {
@@ -30,49 +27,27 @@ fn take(capacity: &mut Capacity, what: &Capacity) {
     }
 }
 
-impl Plan {
-    /// Which of two nodes has more left; the one with more comes first.
-    pub(crate) fn compare_capacities(&self, one: NodeIdx, two: NodeIdx) -> Ordering {
-        let (one, two) = (&self[one].capacity, &self[two].capacity);
-        let mut balance = 0;
-        for (name, value) in one {
-            balance += order_of(amount(two, name).cmp(value));
-        }
-        for (_, value) in two.iter().filter(|(name, _)| !one.contains_key(*name)) {
-            balance += order_of(value.cmp(&0));
-        }
-        balance.cmp(&0)
-    }
-
-    pub(super) fn consume_capacity(&mut self, node: NodeIdx, rsc: RscIdx) {
-        let what = self[rsc].utilization.clone();
-        take(&mut self[node].capacity, &what);
-    }
-
-    pub(super) fn release_capacity(&mut self, node: NodeIdx, rsc: RscIdx) {
-        let what = self[rsc].utilization.clone();
-        add(&mut self[node].capacity, &what);
-    }
-
+impl Assigner<'_> {
     fn has_room(&self, node: NodeIdx, needed: &Capacity) -> bool {
-        needed.iter().all(|(name, value)| *value <= amount(&self[node].capacity, name))
+        needed.iter().all(|(name, value)| *value <= amount(&self.cluster[node].capacity, name))
     }
 
     /// [SCHED-43] Bans the nodes without room for the resource alone. An optional colocation can
     /// then not rule out all the others. Returns whether there were such nodes.
     pub(super) fn ban_full_nodes(&mut self, rsc: RscIdx) -> bool {
         let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
-        let applies = self.options.placement != Placement::Default && self.verdict.is_planned;
-        if !applies || !self[rsc].is(RscFlags::MANAGED) || is_skipped {
+        let applies =
+            self.cluster.options.placement != Placement::Default && self.cluster.verdict.is_planned;
+        if !applies || !self.cluster[rsc].is(RscFlags::MANAGED) || is_skipped {
             return false;
         }
-        let needed = self[rsc].utilization.clone();
-        let usable = self[rsc].allowed.iter().filter(|(_, entry)| entry.score > -INFINITY);
+        let needed = self.cluster[rsc].utilization.clone();
+        let usable = self.cluster[rsc].allowed.iter().filter(|(_, entry)| entry.score > -INFINITY);
         let full = usable.map(|(node, _)| node).filter(|node| !self.has_room(*node, &needed));
         let full: Vec<_> = full.collect();
         for &node in &full {
-            self.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
-            self.add_score(rsc, node, -INFINITY);
+            self.cluster.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
+            self.cluster.add_score(rsc, node, -INFINITY);
         }
         !full.is_empty()
     }
@@ -80,7 +55,7 @@ impl Plan {
     /// Keeps a resource from nodes without room; hands back the node with the most room
     /// where none has enough for all that goes with it.
     pub(super) fn ban_insufficient_capacity(&mut self, rsc: RscIdx) -> Option<NodeIdx> {
-        if self.options.placement == Placement::Default {
+        if self.cluster.options.placement == Placement::Default {
             return None;
         }
         let mut together = Vec::new();
@@ -96,43 +71,45 @@ impl Plan {
         for other in together.clone() {
             self.add_utilization(other, &together, &mut needed);
         }
-        let usable: Vec<NodeIdx> = self[rsc]
+        let usable: Vec<NodeIdx> = self.cluster[rsc]
             .allowed
             .iter()
-            .filter(|(node, entry)| self.is_usable(*node, entry))
+            .filter(|(node, entry)| self.cluster.is_usable(*node, entry))
             .map(|(node, _)| node)
             .collect();
         let mut most_capable: Option<NodeIdx> = None;
         for node in &usable {
-            if most_capable.is_none_or(|most| self.compare_capacities(*node, most).is_lt()) {
+            if most_capable.is_none_or(|most| compare_capacities(self.cluster, *node, most).is_lt())
+            {
                 most_capable = Some(*node);
             }
         }
         let any_capable = usable.iter().any(|node| self.has_room(*node, &needed));
-        let needed = if any_capable { needed } else { self[rsc].utilization.clone() };
+        let needed = if any_capable { needed } else { self.cluster[rsc].utilization.clone() };
         for node in usable {
             if !self.has_room(node, &needed) {
-                self.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
-                self.add_score(rsc, node, -INFINITY);
+                self.cluster.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
+                self.cluster.add_score(rsc, node, -INFINITY);
             }
         }
         most_capable.filter(|_| !any_capable)
     }
 
     fn add_utilization(&self, rsc: RscIdx, all: &[RscIdx], sum: &mut Capacity) {
-        if !self[rsc].is(RscFlags::UNASSIGNED) {
+        if !self.cluster[rsc].is(RscFlags::UNASSIGNED) {
             return;
         }
-        let children = &self[rsc].children;
-        match self[rsc].kind() {
-            Kind::Primitive => add(sum, &self[rsc].utilization),
+        let children = &self.cluster[rsc].children;
+        match self.cluster[rsc].kind() {
+            Kind::Primitive => add(sum, &self.cluster[rsc].utilization),
             Kind::Group => {
-                let in_clone =
-                    self[rsc].parent.is_some_and(|parent| self[parent].kind() == Kind::Clone);
-                let whole = self.is_colocated_group(rsc) || in_clone;
+                let in_clone = self.cluster[rsc]
+                    .parent
+                    .is_some_and(|parent| self.cluster[parent].kind() == Kind::Clone);
+                let whole = is_colocated_group(self.cluster, rsc) || in_clone;
                 let counted = if whole { children.len() } else { 1 };
                 for member in children.iter().take(counted) {
-                    if self[*member].is(RscFlags::UNASSIGNED) && !all.contains(member) {
+                    if self.cluster[*member].is(RscFlags::UNASSIGNED) && !all.contains(member) {
                         self.add_utilization(*member, all, sum);
                     }
                 }
@@ -142,7 +119,11 @@ impl Plan {
                 for child in children {
                     if all.contains(child) {
                         existing = true;
-                    } else if self[*child].children.iter().any(|member| all.contains(member)) {
+                    } else if self.cluster[*child]
+                        .children
+                        .iter()
+                        .any(|member| all.contains(member))
+                    {
                         self.add_utilization(*child, all, sum);
                         existing = true;
                     }
@@ -152,7 +133,8 @@ impl Plan {
                 }
             }
             Kind::Bundle => {
-                let first = self[rsc].as_bundle().and_then(|bundle| bundle.replicas.first());
+                let first =
+                    self.cluster[rsc].as_bundle().and_then(|bundle| bundle.replicas.first());
                 if let Some(first) = first {
                     self.add_utilization(first.container, all, sum);
                 }
@@ -160,35 +142,58 @@ impl Plan {
         }
     }
 
-    /// Tells what all nodes have left.
-    pub(crate) fn tell_capacities(&mut self, when: &'static str) {
-        if !self.telling.utilization {
-            return;
-        }
-        for node in self.node_order.clone() {
-            if self.feature_set.hides_bundle_capacities() && self.is_bundle_node(node) {
-                continue;
+    /// Everything that must run where a resource runs; the last found comes first.
+    fn colocated_resources(&self, rsc: RscIdx, origin: RscIdx, found: &mut Vec<RscIdx>) {
+        if self.cluster[rsc].kind() == Kind::Group {
+            let in_clone = self.cluster[rsc]
+                .parent
+                .is_some_and(|parent| self.cluster[parent].kind() == Kind::Clone);
+            if is_colocated_group(self.cluster, rsc) || in_clone {
+                found.push(rsc);
+                for member in &self.cluster[rsc].children {
+                    self.colocated_resources(*member, origin, found);
+                }
+                return;
             }
-            let (node, left) = (Arc::clone(&self[node].name), self[node].capacity.clone());
-            self.tell(Told::Capacity { when, node, left });
+            if self.cluster[rsc].children.is_empty() {
+                return;
+            }
         }
-    }
-
-    /// Tells what a resource takes.
-    pub(super) fn tell_utilization(&mut self, rsc: RscIdx, node: NodeIdx) {
-        if !self.telling.utilization {
+        if found.contains(&rsc) {
             return;
         }
-        let (taken, node) = (self[rsc].utilization.clone(), Arc::clone(&self[node].name));
-        let (phase, rsc) = ("pcmk__assign_resource", Arc::clone(&self[rsc].id));
-        self.tell(Told::Utilization { phase, rsc, node, taken });
+        found.push(rsc);
+        for index in self.this_with(rsc) {
+            let colocation = &self.colocations[index];
+            let primary = colocation.primary;
+            if primary != origin
+                && colocation.score == INFINITY
+                && self.affects_location(rsc, primary, index)
+            {
+                self.colocated_resources(primary, origin, found);
+            }
+        }
+        for index in self.with_this(rsc) {
+            let colocation = &self.colocations[index];
+            let dependent = colocation.dependent;
+            let is_clone = |rsc: RscIdx| self.cluster[rsc].kind() == Kind::Clone;
+            if dependent != origin
+                && (!is_clone(rsc) || is_clone(dependent))
+                && colocation.score == INFINITY
+                && self.affects_location(dependent, rsc, index)
+            {
+                self.colocated_resources(dependent, origin, found);
+            }
+        }
     }
 }
 
-fn order_of(order: Ordering) -> i32 {
-    match order {
-        Ordering::Less => -1,
-        Ordering::Equal => 0,
-        Ordering::Greater => 1,
-    }
+pub(super) fn consume_capacity(cluster: &mut Cluster, node: NodeIdx, rsc: RscIdx) {
+    let what = cluster[rsc].utilization.clone();
+    take(&mut cluster[node].capacity, &what);
+}
+
+pub(super) fn release_capacity(cluster: &mut Cluster, node: NodeIdx, rsc: RscIdx) {
+    let what = cluster[rsc].utilization.clone();
+    add(&mut cluster[node].capacity, &what);
 }

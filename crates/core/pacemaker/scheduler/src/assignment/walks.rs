@@ -8,8 +8,12 @@
 
 use sched_model::RscIdx;
 
+use super::Assigner;
+use super::colocation::Gather;
+
 /// The budget of a plan: repeated visits, each multiplied by the number of nodes.
 const PLAN_BUDGET: usize = 8_000_000;
+
 /// Repeated visits that each walk gets for free, so that small graphs stay exact beside a
 /// large one.
 const FREE_REPEATS: usize = 256;
@@ -60,9 +64,9 @@ impl Walks {
     }
 }
 
-impl crate::plan::Plan {
+impl Assigner<'_> {
     /// Adds the scores of a resource and of everything colocated with it.
-    pub(crate) fn walk_colocations(&mut self, rsc: RscIdx, gather: &mut super::colocation::Gather) {
+    pub(super) fn walk_colocations(&mut self, rsc: RscIdx, gather: &mut Gather) {
         let had_budget = self.walks.spent <= PLAN_BUDGET;
         self.walks.begin(self.cluster.resources.len());
         self.add_coloc_scores(rsc, gather);
@@ -70,9 +74,9 @@ impl crate::plan::Plan {
             let text = format!(
                 "Colocations around {} form too many paths to follow each one (limit: \
                  {PLAN_BUDGET} steps), so indirect preferences are approximated",
-                self[rsc].id
+                self.cluster[rsc].id
             );
-            self.reports.notice("pcmk__add_colocated_node_scores", text);
+            self.cluster.reports.notice("pcmk__add_colocated_node_scores", text);
         }
     }
 

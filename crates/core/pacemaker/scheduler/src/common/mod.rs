@@ -1,3 +1,6 @@
 //! Operations on the cluster model that several phases share.
 
-mod nodes;
+pub(crate) mod graph_filter;
+pub(crate) mod nodes;
+pub(crate) mod remote;
+pub(crate) mod resources;

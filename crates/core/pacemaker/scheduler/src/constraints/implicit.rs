@@ -5,15 +5,23 @@ use pcmk_types::score::INFINITY;
 use sched_model::options::Placement;
 use sched_model::reasons::Cause;
 use sched_model::resource::Replica;
-use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::{
+    ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx,
+};
 
-use crate::assignment::instances::instance_number;
-use crate::plan::Plan;
+use super::colocations::Colocations;
+use super::orderings::{AddOrderings, End, Orderings};
+use crate::common::nodes::allowed_by_name;
+use crate::common::resources::{replicas, sort_instances_by_number};
 
 const GRAPHED_FIRST: Relation = Relation::THEN_IMPLIES_FIRST_GRAPHED;
+
 const GRAPHED_THEN: Relation = Relation::FIRST_IMPLIES_THEN_GRAPHED;
+
 const BLOCKS: Relation = Relation::UNRUNNABLE_FIRST_BLOCKS;
+
 const IMPLIES: Relation = Relation::FIRST_IMPLIES_THEN;
+
 const ORDERED: Relation = Relation::ORDERED;
 
 /// What is remembered from member to member of a group.
@@ -25,30 +33,54 @@ struct Members {
     previous: Option<RscIdx>,
 }
 
+/// Adds the implicit constraints of all resources.
+pub(crate) fn add_implicit_constraints(
+    cluster: &mut Cluster,
+    colocations: &mut Colocations,
+    orderings: &mut Orderings,
+) {
+    let mut implicit = ImplicitConstraints { cluster, colocations, orderings };
+    for rsc in implicit.cluster.top.clone() {
+        implicit.internal_constraints(rsc);
+    }
+}
+
+struct ImplicitConstraints<'a> {
+    cluster: &'a mut Cluster,
+    colocations: &'a mut Colocations,
+    orderings: &'a mut Orderings,
+}
+
+impl AddOrderings for ImplicitConstraints<'_> {
+    fn add_order(&mut self, first: End, then: End, how: Relation) {
+        self.orderings.add(self.cluster, first, then, how);
+    }
+}
+
 /// Primitives.
-impl Plan {
-    pub(crate) fn primitive_constraints(&mut self, rsc: RscIdx) {
-        if !self[rsc].is(RscFlags::MANAGED) {
+impl ImplicitConstraints<'_> {
+    fn primitive_constraints(&mut self, rsc: RscIdx) {
+        if !self.cluster[rsc].is(RscFlags::MANAGED) {
             return;
         }
-        let check_unfencing = !self[rsc].is(RscFlags::FENCE_DEVICE)
-            && self.options.unfencing
-            && self[rsc].is(RscFlags::NEEDS_UNFENCING);
-        let check_utilization =
-            !self[rsc].utilization.is_empty() && self.options.placement != Placement::Default;
+        let check_unfencing = !self.cluster[rsc].is(RscFlags::FENCE_DEVICE)
+            && self.cluster.options.unfencing
+            && self.cluster[rsc].is(RscFlags::NEEDS_UNFENCING);
+        let check_utilization = !self.cluster[rsc].utilization.is_empty()
+            && self.cluster.options.placement != Placement::Default;
         self.order_own(
             rsc,
             Task::Stop,
             Task::Start,
             ORDERED | IMPLIES | Relation::INTERMEDIATE_STOP,
         );
-        if self.top_is_promotable(rsc) || self[rsc].role > Role::Unpromoted {
+        if self.cluster.top_is_promotable(rsc) || self.cluster[rsc].role > Role::Unpromoted {
             self.order_own(rsc, Task::Demote, Task::Stop, Relation::PROMOTED_THEN_IMPLIES_FIRST);
             self.order_own(rsc, Task::Start, Task::Promote, BLOCKS);
         }
         let cancels = Relation::IF_ON_SAME_NODE | Relation::THEN_CANCELS_FIRST;
         self.order_own(rsc, Task::LrmDelete, Task::Monitor, cancels);
-        let allowed = self.allowed_by_name(rsc);
+        let allowed = allowed_by_name(self.cluster, rsc);
         if check_unfencing {
             for node in allowed.iter().copied() {
                 self.order_restart_and_unfencing(rsc, node);
@@ -57,67 +89,67 @@ impl Plan {
         if check_utilization {
             self.order_loads(rsc, &allowed);
         }
-        if let Some(container) = self[rsc].container {
+        if let Some(container) = self.cluster[rsc].container {
             self.relate_to_container(rsc, container, &allowed);
         }
-        if self[rsc].is_remote_node || self[rsc].is(RscFlags::FENCE_DEVICE) {
+        if self.cluster[rsc].is_remote_node || self.cluster[rsc].is(RscFlags::FENCE_DEVICE) {
             self.avoid_remote_nodes(rsc);
         }
     }
 
     fn avoid_remote_nodes(&mut self, rsc: RscIdx) {
-        for node in self[rsc].allowed.nodes() {
-            if self[node].connection.is_some()
-                && let Some(entry) = self[rsc].allowed.get_mut(node)
+        for node in self.cluster[rsc].allowed.nodes() {
+            if self.cluster[node].connection.is_some()
+                && let Some(entry) = self.cluster[rsc].allowed.get_mut(node)
             {
                 entry.score = -INFINITY;
             }
         }
-        self.because(|cluster| {
+        self.cluster.because(|cluster| {
             let text = "it cannot run on Pacemaker Remote nodes";
             Cause::new("remote", text).of(cluster, rsc)
         });
-        self.settle(rsc);
+        self.cluster.settle(rsc);
     }
 
     fn relate_to_container(&mut self, rsc: RscIdx, container: RscIdx, allowed: &[NodeIdx]) {
-        let remote = if self[rsc].is_remote_node {
-            if !self[rsc].is(RscFlags::REMOTE_NESTING_ALLOWED) {
+        let remote = if self.cluster[rsc].is_remote_node {
+            if !self.cluster[rsc].is(RscFlags::REMOTE_NESTING_ALLOWED) {
                 self.avoid_remote_nodes(container);
             }
             self.order_tasks(container, Task::Monitor, rsc, Task::Stop, ORDERED);
             None
-        } else if self[container].is_remote_node {
+        } else if self.cluster[container].is_remote_node {
             Some(container)
         } else {
-            self.guest_in(container)
+            self.cluster.guest_in(container)
         };
         if let Some(remote) = remote {
             for node in allowed.iter().copied() {
-                if self[node].connection != Some(remote)
-                    && let Some(entry) = self[rsc].allowed.get_mut(node)
+                if self.cluster[node].connection != Some(remote)
+                    && let Some(entry) = self.cluster[rsc].allowed.get_mut(node)
                 {
                     entry.score = -INFINITY;
                 }
             }
-            self.because(|cluster| {
+            self.cluster.because(|cluster| {
                 let text = format!("it can run only in container {}", cluster[container].id);
                 Cause::new("container", text).of(cluster, container)
             });
-            self.settle(rsc);
+            self.cluster.settle(rsc);
             return;
         }
         self.order_tasks(container, Task::Start, rsc, Task::Start, IMPLIES | BLOCKS);
         self.order_tasks(rsc, Task::Stop, container, Task::Stop, Relation::THEN_IMPLIES_FIRST);
-        let nested = self[rsc].is(RscFlags::REMOTE_NESTING_ALLOWED);
+        let nested = self.cluster[rsc].is(RscFlags::REMOTE_NESTING_ALLOWED);
         let score = if nested { 10_000 } else { INFINITY };
-        self.colocate_internally(rsc, container, score, true);
+        self.colocations.add_implicit(self.cluster, rsc, container, score, true);
     }
 
     /// What is started waits for what leaves its node, where utilization counts.
     fn order_loads(&mut self, rsc: RscIdx, allowed: &[NodeIdx]) {
         let how = Relation::IF_ON_SAME_NODE_OR_TARGET;
-        for node in self[rsc].running_on.clone() {
+        for node in self.cluster[rsc].running_on.clone() {
             let stopped = self.load_stopped(node);
             self.order_before(rsc, Task::Stop, stopped, how);
         }
@@ -129,34 +161,34 @@ impl Plan {
     }
 
     fn load_stopped(&mut self, node: NodeIdx) -> ActionIdx {
-        let task = Task::load_stopped(&self[node].name);
-        let action = self.cluster_pseudo(&task);
-        if self.actions[action].node.is_none() {
-            self.actions[action].node = Some(node);
-            self.actions[action].flags.clear(ActionFlags::OPTIONAL);
+        let task = Task::load_stopped(&self.cluster[node].name);
+        let action = self.cluster.cluster_pseudo(&task);
+        if self.cluster.actions[action].node.is_none() {
+            self.cluster.actions[action].node = Some(node);
+            self.cluster.actions[action].flags.clear(ActionFlags::OPTIONAL);
         }
         action
     }
 }
 
 /// Groups.
-impl Plan {
-    pub(crate) fn group_constraints(&mut self, rsc: RscIdx) {
+impl ImplicitConstraints<'_> {
+    fn group_constraints(&mut self, rsc: RscIdx) {
         self.order_own(rsc, Task::Stop, Task::Stopped, BLOCKS);
         self.order_own(rsc, Task::Stopped, Task::Start, ORDERED);
         self.order_own(rsc, Task::Start, Task::Running, BLOCKS);
-        let group = self[rsc].as_group().copied().unwrap_or_default();
+        let group = self.cluster[rsc].as_group().copied().unwrap_or_default();
         let mut members = Members {
             ordered: group.ordered,
             colocated: group.colocated,
-            promotable: self.top_is_promotable(rsc),
+            promotable: self.cluster.top_is_promotable(rsc),
             last_active: None,
             previous: None,
         };
-        for member in self[rsc].children.clone() {
+        for member in self.cluster[rsc].children.clone() {
             self.internal_constraints(member);
             self.member_constraints(rsc, member, &members);
-            if !self[member].running_on.is_empty() {
+            if !self.cluster[member].running_on.is_empty() {
                 self.order_after_gap(member, &members);
                 members.last_active = Some(member);
             }
@@ -172,8 +204,8 @@ impl Plan {
                 post_down = IMPLIES;
             }
             Some(previous) if members.colocated => {
-                let critical = self[member].is(RscFlags::CRITICAL);
-                self.colocate_internally(member, previous, INFINITY, critical);
+                let critical = self.cluster[member].is(RscFlags::CRITICAL);
+                self.colocations.add_implicit(self.cluster, member, previous, INFINITY, critical);
             }
             _ => {}
         }
@@ -210,7 +242,9 @@ impl Plan {
         self.order_tasks(previous, Task::Start, member, Task::Start, IMPLIES | BLOCKS);
         let down = ORDERED | Relation::INTERMEDIATE_STOP;
         self.order_tasks(member, Task::Stop, previous, Task::Stop, down);
-        if !self[member].running_on.is_empty() && self[previous].running_on.is_empty() {
+        if !self.cluster[member].running_on.is_empty()
+            && self.cluster[previous].running_on.is_empty()
+        {
             let how = Relation::THEN_IMPLIES_FIRST | BLOCKS;
             self.order_tasks(member, Task::Stop, previous, Task::Start, how);
         }
@@ -223,7 +257,7 @@ impl Plan {
     /// A member that runs though the one before it does not is stopped before the last
     /// that does.
     fn order_after_gap(&mut self, member: RscIdx, members: &Members) {
-        let gap = members.previous.is_some_and(|rsc| self[rsc].running_on.is_empty());
+        let gap = members.previous.is_some_and(|rsc| self.cluster[rsc].running_on.is_empty());
         if members.ordered
             && gap
             && let Some(last) = members.last_active
@@ -234,21 +268,21 @@ impl Plan {
 }
 
 /// Clones.
-impl Plan {
-    pub(crate) fn clone_constraints(&mut self, rsc: RscIdx) {
+impl ImplicitConstraints<'_> {
+    fn clone_constraints(&mut self, rsc: RscIdx) {
         self.order_own(rsc, Task::Stopped, Task::Start, ORDERED);
         self.order_own(rsc, Task::Start, Task::Running, BLOCKS);
         self.order_own(rsc, Task::Stop, Task::Stopped, BLOCKS);
-        let promotable = self[rsc].is(RscFlags::PROMOTABLE);
+        let promotable = self.cluster[rsc].is(RscFlags::PROMOTABLE);
         if promotable {
             self.order_own(rsc, Task::Demoted, Task::Stop, ORDERED);
             self.order_own(rsc, Task::Running, Task::Promote, BLOCKS);
         }
-        let ordered = self[rsc].as_clone().is_some_and(|clone| clone.ordered);
+        let ordered = self.cluster[rsc].as_clone().is_some_and(|clone| clone.ordered);
         if ordered {
-            self.sort_instances_by_number(rsc);
+            sort_instances_by_number(self.cluster, rsc);
         }
-        let instances = self[rsc].children.clone();
+        let instances = self.cluster[rsc].children.clone();
         for (at, instance) in instances.iter().copied().enumerate() {
             self.internal_constraints(instance);
             self.order_tasks(rsc, Task::Start, instance, Task::Start, BLOCKS | GRAPHED_FIRST);
@@ -267,19 +301,10 @@ impl Plan {
         }
     }
 
-    /// Sorts a clone's instances by their numbers.
-    pub(crate) fn sort_instances_by_number(&mut self, clone: RscIdx) {
-        let instances = &self[clone].children;
-        let numbered = instances.iter().map(|rsc| (instance_number(&self[*rsc].id), *rsc));
-        let mut numbered: Vec<(i64, RscIdx)> = numbered.collect();
-        numbered.sort_by_key(|(number, _)| *number);
-        self[clone].children = numbered.into_iter().map(|(_, rsc)| rsc).collect();
-    }
-
     fn order_promotion(&mut self, clone: RscIdx, ordered: bool) {
         self.order_promotable_restart(clone);
         let mut previous: Option<RscIdx> = None;
-        for instance in self[clone].children.clone() {
+        for instance in self.cluster[clone].children.clone() {
             let last = previous.filter(|_| ordered);
             self.order_own(instance, Task::Demote, Task::Promote, ORDERED);
             self.order_tasks(clone, Task::Promote, instance, Task::Promote, ORDERED);
@@ -313,18 +338,18 @@ impl Plan {
 }
 
 /// Bundles.
-impl Plan {
-    pub(crate) fn bundle_constraints(&mut self, rsc: RscIdx) {
-        for replica in self.replicas(rsc) {
+impl ImplicitConstraints<'_> {
+    fn bundle_constraints(&mut self, rsc: RscIdx) {
+        for replica in replicas(self.cluster, rsc) {
             self.replica_constraints(rsc, &replica);
         }
-        let Some(inner) = self.bundled_resource(rsc) else { return };
+        let Some(inner) = self.cluster.bundled_resource(rsc) else { return };
         self.order_tasks(rsc, Task::Start, inner, Task::Start, GRAPHED_FIRST);
         self.order_tasks(inner, Task::Running, rsc, Task::Running, GRAPHED_THEN);
         self.order_tasks(rsc, Task::Stop, inner, Task::Stop, GRAPHED_FIRST);
         self.order_tasks(inner, Task::Stopped, rsc, Task::Stopped, GRAPHED_THEN);
         self.internal_constraints(inner);
-        if !self[inner].is(RscFlags::PROMOTABLE) {
+        if !self.cluster[inner].is(RscFlags::PROMOTABLE) {
             return;
         }
         self.order_promotable_restart(rsc);
@@ -350,7 +375,7 @@ impl Plan {
             self.order_tasks(ip, Task::Start, container, Task::Start, BLOCKS | guests);
             let down = Relation::THEN_IMPLIES_FIRST | guests;
             self.order_tasks(container, Task::Stop, ip, Task::Stop, down);
-            self.colocate_internally(ip, container, INFINITY, true);
+            self.colocations.add_implicit(self.cluster, ip, container, INFINITY, true);
         }
         if let Some(remote) = replica.remote {
             self.internal_constraints(remote);
@@ -359,32 +384,22 @@ impl Plan {
 }
 
 /// Unfencing.
-impl Plan {
+impl ImplicitConstraints<'_> {
     fn order_restart_and_unfencing(&mut self, rsc: RscIdx, node: NodeIdx) {
-        let unfence = self.fence_op(node, Some("on"), true, None, false);
+        let unfence = self.cluster.fence_op(node, Some("on"), true, None, false);
         let same_node = Relation::IF_ON_SAME_NODE;
         self.order_before(rsc, Task::Stop, unfence, ORDERED | same_node);
         let how = Relation::FIRST_IMPLIES_SAME_NODE_THEN | same_node;
         self.order_action(unfence, rsc, Task::Start, how);
     }
 
-    /// What needs a node unfenced waits for that.
-    pub(crate) fn order_after_unfencing(
-        &mut self,
-        rsc: RscIdx,
-        node: NodeIdx,
-        action: ActionIdx,
-        how: Relation,
-    ) {
-        let device = self[rsc].is(RscFlags::FENCE_DEVICE) && self.options.unfencing;
-        if !device && !self[rsc].is(RscFlags::NEEDS_UNFENCING) {
-            return;
-        }
-        let unfence = self.fence_op(node, Some("on"), true, None, false);
-        self.actions.order(unfence, action, how);
-        if self.own_attr(node, "#node-unfenced").is_none_or(|unfenced| unfenced == "0") {
-            let reason = format!("required by {} {}", self[rsc].id, self.actions[action].task);
-            self.trigger_unfencing(None, Some(node), &reason, None);
+    /// Relates what a resource is made of.
+    fn internal_constraints(&mut self, rsc: RscIdx) {
+        match self.cluster[rsc].kind() {
+            Kind::Primitive => self.primitive_constraints(rsc),
+            Kind::Group => self.group_constraints(rsc),
+            Kind::Clone => self.clone_constraints(rsc),
+            Kind::Bundle => self.bundle_constraints(rsc),
         }
     }
 }

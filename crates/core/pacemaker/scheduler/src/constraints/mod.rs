@@ -1,5 +1,38 @@
-//! Constraints.
+//! The constraint tables.
+//!
+//! [`unpack`] fills them from the configuration, and [`implicit`] adds the constraints that follow
+//! from the structure of the resources.
 
 mod colocation_lists;
-mod implicit;
-mod unpack;
+mod colocations;
+pub(crate) mod implicit;
+mod locations;
+mod orderings;
+pub(crate) mod tickets;
+pub(crate) mod unpack;
+
+pub(crate) use self::colocation_lists::ColocationLists;
+pub(crate) use self::colocations::{Colocation, ColocationIdx, Colocations};
+pub(crate) use self::locations::{Location, LocationIdx, Locations};
+pub(crate) use self::orderings::{AddOrderings, End, Order, Orderings};
+pub(crate) use self::tickets::{TicketLoss, TicketNeed, TicketNeeds};
+
+/// All constraints of a cluster. Each phase borrows only the tables that it needs.
+#[derive(Debug)]
+pub(crate) struct Constraints {
+    pub(crate) locations: Locations,
+    pub(crate) colocations: Colocations,
+    pub(crate) orderings: Orderings,
+    pub(crate) ticket_needs: TicketNeeds,
+}
+
+impl Constraints {
+    fn new(resource_count: usize) -> Self {
+        Self {
+            locations: Locations::new(resource_count),
+            colocations: Colocations::new(resource_count),
+            orderings: Orderings::default(),
+            ticket_needs: TicketNeeds::default(),
+        }
+    }
+}

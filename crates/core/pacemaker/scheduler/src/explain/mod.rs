@@ -16,9 +16,10 @@ use pcmk_types::Task;
 use sched_model::reasons::{Cause, Ledger, Step};
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
-pub use self::summary::{NO_ACTION, Summary};
 use crate::causes;
 use crate::plan::Plan;
+
+pub use self::summary::{NO_ACTION, Summary};
 
 /// Why a plan is as it is.
 #[derive(Debug, Clone)]

@@ -10,7 +10,8 @@ use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, Rsc
 
 use super::NodeReport;
 use crate::causes;
-use crate::plan::{Colocation, Plan};
+use crate::constraints::Colocation;
+use crate::plan::Plan;
 
 /// The kind of a cause that only says that a resource follows another one to its node.
 pub(super) const FOLLOWS: &str = "follows";
@@ -106,7 +107,7 @@ impl Plan {
     fn worded(&self, rsc: RscIdx, obstacle: &Obstacle<'_>) -> Cause {
         let (cause, nodes) = (obstacle.cause, self.node_list(&obstacle.nodes));
         if let Some(index) = cause.colocation {
-            let worded = self.worded_colocation(rsc, &self.colocations[index], &nodes);
+            let worded = self.worded_colocation(rsc, &self.constraints.colocations[index], &nodes);
             return Cause { origins: cause.origins.clone(), ..worded };
         }
         let text = &cause.text;

@@ -10,12 +10,16 @@ use super::obstacles::{Exclusions, FOLLOWS, is_instance_limit, list, task_noun};
 use super::restart::changed;
 use super::{FenceReport, NodeReport, ResourceReport};
 use crate::causes;
+use crate::common::nodes::fencing_hold;
+use crate::common::resources::lineage;
 use crate::plan::Plan;
 
 /// The number of causes that fit into the first sentence. The rest become details.
 const MOST_CAUSES: usize = 3;
+
 /// The kind of a cause that compares the scores of nodes.
 const PLACEMENT: &str = "placement";
+
 /// The next step if there is none.
 pub const NO_ACTION: &str = "No action is needed.";
 
@@ -199,7 +203,7 @@ impl Plan {
         if let Some(hold) = resource
             .running_on
             .iter()
-            .find_map(|node| self.fencing_hold(*node))
+            .find_map(|node| fencing_hold(self, *node))
             .filter(|_| resource.running_on.iter().any(|node| self[*node].unclean))
         {
             let text = format!("{} will not be fenced, because {}", hold.node, hold.reason);
@@ -259,7 +263,7 @@ impl Plan {
     /// A colocation refuses a resource only if it finds no instance to interleave it with.
     fn worded_refusal(&self, cause: &Cause) -> Cause {
         let Some(index) = cause.colocation else { return cause.clone() };
-        let primary = &self[self.colocations[index].primary].id;
+        let primary = &self[self.constraints.colocations[index].primary].id;
         let text = format!("{} leaves it no instance of {primary} to run with", cause.text);
         Cause { text, ..cause.clone() }
     }
@@ -364,7 +368,7 @@ impl Plan {
     fn promotion(&self, rsc: RscIdx) -> Option<(&'static str, Cause)> {
         let clone = self.uber_parent(rsc);
         let limits = self[clone].as_clone().filter(|_| self[clone].is(RscFlags::PROMOTABLE))?;
-        let instance = causes::lineage(self, rsc).find(|at| self[*at].parent == Some(clone))?;
+        let instance = lineage(self, rsc).find(|at| self[*at].parent == Some(clone))?;
         let (resource, score) = (&self[rsc], self[instance].sort_index);
         let (is_promoted, shown) = (resource.role == Role::Promoted, readable_score(score));
         let cause = |text: String| Cause::new("promotion", text);

@@ -8,7 +8,7 @@ use sched_model::digest::{is_parameter_name, meta_name};
 use sched_model::{ActionIdx, Kind, RscFlags, RscIdx};
 use transition::{Resource, Text};
 
-use crate::plan::Plan;
+use super::GraphBuilder;
 
 /// Names and values.
 type Pairs = Vec<(Text, Text)>;
@@ -86,17 +86,19 @@ impl Attributes<'_> {
     }
 }
 
-impl Plan {
+impl GraphBuilder<'_> {
     pub(super) fn graph_attributes(&mut self, at: ActionIdx) -> (Pairs, Pairs) {
-        let (rsc, node) = (self.actions[at].rsc, self.actions[at].node);
-        let of_rsc = rsc.filter(|rsc| node.is_some() || self[*rsc].kind() == Kind::Primitive);
-        let params = of_rsc.map(|rsc| self.params(rsc, node));
+        let (rsc, node) = (self.cluster.actions[at].rsc, self.cluster.actions[at].node);
+        let of_rsc =
+            rsc.filter(|rsc| node.is_some() || self.cluster[*rsc].kind() == Kind::Primitive);
+        let params = of_rsc.map(|rsc| self.cluster.params(rsc, node));
         let mut words = std::mem::take(&mut self.words);
         let feature_set = words.of("crm_feature_set");
-        let version = words.feature_set.get_or_insert_with(|| self.feature_set.to_string().into());
+        let version =
+            words.feature_set.get_or_insert_with(|| self.cluster.feature_set.to_string().into());
         let named = BTreeMap::from([(feature_set, Arc::clone(version))]);
         let mut attributes = Attributes { words: &mut words, named, numbered: Vec::new() };
-        let action = &self.actions[at];
+        let action = &self.cluster.actions[at];
         for (name, value) in &action.params {
             attributes.add_parameter(name, value);
         }
@@ -107,18 +109,18 @@ impl Plan {
         if let Some(rsc) = rsc {
             let mut outer = Some(rsc);
             while let Some(rsc) = outer {
-                match self[rsc].kind() {
+                match self.cluster[rsc].kind() {
                     Kind::Primitive => self.add_primitive_meta(rsc, &mut attributes),
                     Kind::Clone => self.add_clone_meta(rsc, &mut attributes),
                     Kind::Group | Kind::Bundle => {}
                 }
-                outer = self[rsc].parent;
+                outer = self.cluster[rsc].parent;
             }
             self.add_guest_meta(at, rsc, &mut attributes);
         } else if let Some(node) = node.filter(|_| action.task == Task::Stonith)
-            && !self.feature_set.has_pacemaker_3_graph()
+            && !self.cluster.feature_set.has_pacemaker_3_graph()
         {
-            for (name, value) in &self[node].attrs {
+            for (name, value) in &self.cluster[node].attrs {
                 if attributes.named.len() >= MAX_FENCING_ATTRIBUTES {
                     break;
                 }
@@ -131,10 +133,10 @@ impl Plan {
     }
 
     fn add_action_meta(&self, at: ActionIdx, attributes: &mut Attributes<'_>) {
-        let action = &self.actions[at];
+        let action = &self.cluster.actions[at];
         if let Some(node) = action.graph_node {
-            attributes.add_meta("on_node", &self[node].name);
-            attributes.add_meta("on_node_uuid", &self[node].id);
+            attributes.add_meta("on_node", &self.cluster[node].name);
+            attributes.add_meta("on_node_uuid", &self.cluster[node].id);
         }
         if let Some(rc) = action.expected_rc {
             let rc = attributes.words.of(rc);
@@ -147,24 +149,24 @@ impl Plan {
 
     fn add_primitive_meta(&self, rsc: RscIdx, attributes: &mut Attributes<'_>) {
         for name in ["clone", "remote-node"] {
-            if let Some(value) = self[rsc].meta(name) {
+            if let Some(value) = self.cluster[rsc].meta(name) {
                 attributes.set_meta(name, value);
             }
         }
         let mut outer = Some(rsc);
         while let Some(at) = outer {
-            if let Some(container) = self[at].container {
-                attributes.set_meta("container", &self[container].id);
+            if let Some(container) = self.cluster[at].container {
+                attributes.set_meta("container", &self.cluster[container].id);
             }
-            outer = self[at].parent;
+            outer = self.cluster[at].parent;
         }
-        if let Some(ip) = self[rsc].meta("external-ip") {
+        if let Some(ip) = self.cluster[rsc].meta("external-ip") {
             attributes.named.insert("pcmk_external_ip".into(), ip.into());
         }
     }
 
     fn add_clone_meta(&self, rsc: RscIdx, attributes: &mut Attributes<'_>) {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         let Some(clone) = resource.as_clone() else { return };
         let word = |flag| if resource.is(flag) { "true" } else { "false" };
         attributes.set_meta("globally-unique", word(RscFlags::UNIQUE));
@@ -182,8 +184,9 @@ impl Plan {
     }
 
     fn add_guest_meta(&self, at: ActionIdx, rsc: RscIdx, attributes: &mut Attributes<'_>) {
-        let action = &self.actions[at];
-        let Some(container) = action.node.and_then(|node| self.guest_container(node)) else {
+        let action = &self.cluster.actions[at];
+        let Some(container) = action.node.and_then(|node| self.cluster.guest_container(node))
+        else {
             return;
         };
         let task = match action.task {
@@ -192,23 +195,23 @@ impl Plan {
         };
         let host = match task {
             Task::Stop | Task::Stopped | Task::Demote | Task::Demoted => {
-                self.current_node(container)
+                self.cluster.current_node(container)
             }
             Task::Start | Task::Running | Task::Monitor | Task::Promote | Task::Promoted => {
-                self[container].assigned_node()
+                self.cluster[container].assigned_node()
             }
             _ => None,
         };
         if let Some(host) = host {
-            if let Some(target) = self[rsc].meta.get("container-attribute-target") {
+            if let Some(target) = self.cluster[rsc].meta.get("container-attribute-target") {
                 attributes.add_meta("container-attribute-target", target);
             }
-            attributes.add_meta("physical-host", &self[host].name);
+            attributes.add_meta("physical-host", &self.cluster[host].name);
         }
     }
 
     pub(super) fn graph_resource(&self, rsc: RscIdx) -> Resource {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         let name = resource.history_name.as_ref();
         let (id, long_id) = match name {
             Some(name) if resource.is(RscFlags::REMOVED) => {
@@ -234,9 +237,9 @@ impl Plan {
 
     /// Ids of the nodes that are down once an action is done.
     pub(super) fn downed(&self, at: ActionIdx) -> Vec<Text> {
-        let action = &self.actions[at];
+        let action = &self.cluster.actions[at];
         let Some(node) = self.graph_node(at) else { return Vec::new() };
-        let own = Arc::clone(&self[node].id);
+        let own = Arc::clone(&self.cluster[node].id);
         match action.task {
             Task::DoShutdown => vec![own],
             Task::Stonith => {
@@ -245,26 +248,27 @@ impl Plan {
                     return Vec::new();
                 }
                 let mut down = vec![own];
-                if self.have_remote_nodes {
+                if self.cluster.have_remote_nodes {
                     // The last found to run there comes first.
-                    for rsc in self[node].running.iter().copied() {
-                        if self[rsc].is_remote_node && self[rsc].container.is_some() {
-                            let guest = self.node_named(&self[rsc].id);
-                            down.extend(guest.map(|guest| Arc::clone(&self[guest].id)));
+                    for rsc in self.cluster[node].running.iter().copied() {
+                        if self.cluster[rsc].is_remote_node && self.cluster[rsc].container.is_some()
+                        {
+                            let guest = self.cluster.node_named(&self.cluster[rsc].id);
+                            down.extend(guest.map(|guest| Arc::clone(&self.cluster[guest].id)));
                         }
                     }
                 }
                 down
             }
             Task::Stop => {
-                let Some(rsc) = action.rsc.filter(|rsc| self[*rsc].is_remote_node) else {
+                let Some(rsc) = action.rsc.filter(|rsc| self.cluster[*rsc].is_remote_node) else {
                     return Vec::new();
                 };
                 let migrates = action.before.iter().any(|input| {
-                    let input = &self.actions[input.action];
+                    let input = &self.cluster.actions[input.action];
                     input.rsc == Some(rsc) && input.task == Task::MigrateFrom
                 });
-                if migrates { Vec::new() } else { vec![Arc::clone(&self[rsc].id)] }
+                if migrates { Vec::new() } else { vec![Arc::clone(&self.cluster[rsc].id)] }
             }
             _ => Vec::new(),
         }

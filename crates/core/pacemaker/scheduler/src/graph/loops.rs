@@ -6,7 +6,7 @@ use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionIdx, Relation};
 
-use crate::plan::Plan;
+use super::GraphBuilder;
 
 /// The inputs that neither safety nor the configuration requires, the least important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,7 +23,7 @@ enum Precaution {
 
 type Inputs = BTreeMap<ActionIdx, Vec<ActionIdx>>;
 
-impl Plan {
+impl GraphBuilder<'_> {
     pub(super) fn break_loops(&mut self) {
         let mut stuck = self.stuck_actions();
         let mut candidates = Vec::new();
@@ -48,8 +48,8 @@ impl Plan {
 
     /// The actions that are in a loop or wait for one, with their inputs.
     fn stuck_actions(&self) -> Inputs {
-        let mut open_inputs = vec![0; self.actions.len()];
-        let mut dependents = vec![Vec::new(); self.actions.len()];
+        let mut open_inputs = vec![0; self.cluster.actions.len()];
+        let mut dependents = vec![Vec::new(); self.cluster.actions.len()];
         for draft in &self.drafts {
             open_inputs[draft.action.at()] = draft.inputs.len();
             draft.inputs.iter().for_each(|(input, _)| dependents[input.at()].push(draft.action));
@@ -66,9 +66,9 @@ impl Plan {
     }
 
     fn precaution(&self, first: ActionIdx, then: ActionIdx) -> Option<Precaution> {
-        let (one, two) = (&self.actions[first], &self.actions[then]);
+        let (one, two) = (&self.cluster.actions[first], &self.cluster.actions[then]);
         let [is_first_connection, is_then_connection] =
-            [one, two].map(|action| action.rsc.is_some_and(|rsc| self[rsc].is_remote_node));
+            [one, two].map(|action| action.rsc.is_some_and(|rsc| self.cluster[rsc].is_remote_node));
         let is_stop = matches!(two.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted);
         let only_orders =
             || two.before.iter().all(|it| it.action != first || it.how == Relation::ORDERED);
@@ -89,7 +89,7 @@ impl Plan {
     }
 
     fn remove_input(&mut self, first: ActionIdx, then: ActionIdx) {
-        for input in self.actions[then].before.iter_mut().filter(|it| it.action == first) {
+        for input in self.cluster.actions[then].before.iter_mut().filter(|it| it.action == first) {
             (input.how, input.in_graph) = (Relation::NONE, false);
         }
         for draft in self.drafts.iter_mut().filter(|draft| draft.action == then) {

@@ -4,33 +4,16 @@ use std::collections::BTreeMap;
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionIdx, NodeIdx, Relation, RscFlags, RscIdx};
+use sched_model::{ActionIdx, Relation};
 
-use super::Face;
-use crate::plan::Plan;
+use super::{Face, GraphBuilder};
+use crate::common::remote::{due_action, is_known_to_be_down};
 
-impl Plan {
-    /// Whether a remote node has no usable connection, and will not get one in this transition.
-    pub(crate) fn stays_disconnected(&self, node: NodeIdx) -> bool {
-        self[node].connection.is_some_and(|connection| {
-            self.is_known_to_be_down(connection)
-                && self.due_action(connection, &Task::Start).is_none()
-        })
-    }
-
-    /// Upstream sends notifications even through a connection that is not usable.
-    pub(crate) fn is_known_to_be_down(&self, connection: RscIdx) -> bool {
-        let host = self.current_node(connection);
-        let has_host = host.is_some_and(|host| self[host].online && !self[host].unclean);
-        self.verdict.is_planned
-            && (!has_host || self[connection].is(RscFlags::FAILED))
-            && !mutant::active("SCHED-42/remove")
-    }
-
+impl GraphBuilder<'_> {
     /// The notifications of stops and demotions use the old connection while it works. All others
     /// wait for the new one.
     pub(super) fn order_remote_notifications(&mut self) {
-        if !self.have_remote_nodes
+        if !self.cluster.have_remote_nodes
             || mutant::active("SCHED-42/remove")
             || mutant::active("SCHED-42/weaken")
         {
@@ -38,16 +21,20 @@ impl Plan {
         }
         let mut edges = Vec::new();
         for note in self.drafts.iter().map(|draft| draft.action) {
-            let action = &self.actions[note];
+            let action = &self.cluster.actions[note];
             let node = action.node.filter(|_| action.task == Task::Notify);
-            let Some(connection) = node.and_then(|node| self[node].connection) else { continue };
+            let Some(connection) = node.and_then(|node| self.cluster[node].connection) else {
+                continue;
+            };
             let is_early = matches!(action.notify_operation(), Task::Stop | Task::Demote);
-            if is_early && !self.is_known_to_be_down(connection) {
-                let ends =
-                    [Task::Stop, Task::MigrateTo].map(|task| self.due_action(connection, &task));
+            if is_early && !is_known_to_be_down(self.cluster, connection) {
+                let ends = [Task::Stop, Task::MigrateTo]
+                    .map(|task| due_action(self.cluster, connection, &task));
                 edges.extend(ends.into_iter().flatten().map(|end| (note, end)));
             } else {
-                edges.extend(self.due_action(connection, &Task::Start).map(|start| (start, note)));
+                edges.extend(
+                    due_action(self.cluster, connection, &Task::Start).map(|start| (start, note)),
+                );
             }
         }
         let drafts = self.drafts.iter().enumerate();
@@ -57,14 +44,14 @@ impl Plan {
             let Some(((_, face), (at, _))) = places.get(&first).zip(places.get(&then)) else {
                 continue;
             };
-            if self.actions.order(first, then, Relation::ORDERED) {
-                self.actions[then].before.last_mut().into_iter().for_each(|it| it.in_graph = true);
+            if self.cluster.actions.order(first, then, Relation::ORDERED) {
+                self.cluster.actions[then]
+                    .before
+                    .last_mut()
+                    .into_iter()
+                    .for_each(|it| it.in_graph = true);
                 self.drafts[*at].inputs.push((first, *face));
             }
         }
-    }
-
-    fn due_action(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
-        self.latest_action(rsc, task, None).filter(|at| self.belongs_in_graph(*at))
     }
 }

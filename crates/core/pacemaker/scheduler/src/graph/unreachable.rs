@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx};
 
-use crate::plan::Plan;
+use super::GraphBuilder;
 
-impl Plan {
+impl GraphBuilder<'_> {
     /// Such an action never runs, so the tools must not predict it.
     pub(super) fn drop_unreachable_actions(&mut self) {
-        let is_missing = |input: &ActionIdx| !self.actions[*input].is(ActionFlags::ADDED_TO_GRAPH);
+        let is_missing =
+            |input: &ActionIdx| !self.cluster.actions[*input].is(ActionFlags::ADDED_TO_GRAPH);
         let edges = || {
             self.drafts.iter().flat_map(|it| it.inputs.iter().map(|(input, _)| (*input, it.action)))
         };
@@ -21,9 +22,11 @@ impl Plan {
         let mut dependents: BTreeMap<ActionIdx, Vec<ActionIdx>> = BTreeMap::new();
         edges().for_each(|(input, action)| dependents.entry(input).or_default().push(action));
         while let Some((input, at)) = open.pop() {
-            let reason = format!("blocked {}", self.actions[input].key);
-            self.actions[at].flags.clear(ActionFlags::RUNNABLE | ActionFlags::ADDED_TO_GRAPH);
-            self.actions[at].because(Some(&reason), false);
+            let reason = format!("blocked {}", self.cluster.actions[input].key);
+            self.cluster.actions[at]
+                .flags
+                .clear(ActionFlags::RUNNABLE | ActionFlags::ADDED_TO_GRAPH);
+            self.cluster.actions[at].because(Some(&reason), false);
             self.dropped.push(at);
             let next = dependents.remove(&at).filter(|_| !mutant::active("SCHED-40/weaken"));
             open.extend(next.into_iter().flatten().map(|then| (at, then)));
@@ -31,8 +34,9 @@ impl Plan {
         let all = std::mem::take(&mut self.drafts)
             .into_iter()
             .zip(std::mem::take(&mut self.graph.synapses));
-        let kept =
-            all.filter(|(draft, _)| self.actions[draft.action].is(ActionFlags::ADDED_TO_GRAPH));
+        let kept = all.filter(|(draft, _)| {
+            self.cluster.actions[draft.action].is(ActionFlags::ADDED_TO_GRAPH)
+        });
         let (drafts, mut synapses): (Vec<_>, Vec<_>) = kept.unzip();
         synapses.iter_mut().zip(0..).for_each(|(synapse, id)| synapse.id = id);
         (self.drafts, self.graph.synapses) = (drafts, synapses);

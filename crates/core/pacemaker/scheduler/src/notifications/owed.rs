@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use cib_status::OwedNotification;
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionIdx, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{ActionIdx, Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
-use crate::plan::Plan;
+use crate::common::graph_filter::belongs_in_graph;
 
 /// The post-notification that instances of one clone are owed for one task.
 #[derive(Debug, Default)]
@@ -20,92 +20,95 @@ pub(super) struct Owed {
     pub(super) repeated_starts: Vec<ActionIdx>,
 }
 
-impl Plan {
-    pub(super) fn owed(&self, clone: RscIdx, task: &Task) -> Owed {
-        let mut owed = Owed::default();
-        let is_missed = mutant::active("CLAIM-10/remove")
-            || mutant::active("CLAIM-10/weaken") && *task != Task::Promote;
-        if self.owed_notifications.is_empty() || is_missed {
-            return owed;
-        }
-        let mut instances = Vec::new();
-        self.collect_primitives(clone, &mut instances);
-        let mut announced = BTreeSet::new();
-        for (node, history) in &self.owed_notifications {
-            let is_receiver = |rsc: &&RscIdx| {
-                let resource = &self[**rsc];
-                [&resource.id, &resource.def.id].map(Some).contains(&history.id.as_ref())
-                    && self.can_be_notified(**rsc, *node)
-            };
-            let notification = history.owed_notifications().find(|it| it.task == *task);
-            let found = notification.zip(instances.iter().find(is_receiver));
-            if let Some((OwedNotification { nodes, .. }, rsc)) = found {
-                owed.receivers.push((*rsc, *node));
-                announced.extend(nodes.split_whitespace().filter_map(|name| self.node_named(name)));
-            }
-        }
-        // Each member of a cloned group has its own state on a node.
-        let mut members: BTreeMap<&str, Vec<RscIdx>> = BTreeMap::new();
-        instances.iter().for_each(|rsc| members.entry(&self[*rsc].def.id).or_default().push(*rsc));
-        for node in announced {
-            let subjects = members.values().filter_map(|it| self.subject_on(it, node, task));
-            owed.subjects.extend(subjects.map(|it| (it, Some(node))));
-        }
-        if owed.subjects.is_empty() {
-            return Owed::default();
-        }
-        for &rsc in instances.iter().filter(|_| *task == Task::Start) {
-            let is_pending = self[rsc].pending_task.as_ref() == Some(task);
-            let start = self.latest_action(rsc, task, self[rsc].assigned_node());
-            if let Some(start) = start.filter(|it| is_pending && self.belongs_in_graph(*it)) {
-                owed.subjects.push((rsc, self.actions[start].node));
-                owed.repeated_starts.push(start);
-            }
-        }
-        // The others may have been notified while the action had only lost its controller.
-        let is_late = |(rsc, _): &(RscIdx, _)| owed.receivers.iter().any(|(it, _)| it == rsc);
-        if owed.subjects.iter().any(is_late) {
-            let active =
-                instances.iter().flat_map(|rsc| self[*rsc].running_on.iter().map(|it| (*rsc, *it)));
-            owed.receivers =
-                active.filter(|(rsc, node)| self.can_be_notified(*rsc, *node)).collect();
-        }
-        owed
+pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> Owed {
+    let mut owed = Owed::default();
+    let is_missed = mutant::active("CLAIM-10/remove")
+        || mutant::active("CLAIM-10/weaken") && *task != Task::Promote;
+    if cluster.owed_notifications.is_empty() || is_missed {
+        return owed;
     }
-
-    fn can_be_notified(&self, rsc: RscIdx, node: NodeIdx) -> bool {
-        let resource = &self[rsc];
-        resource.running_on.contains(&node)
-            && resource.is(RscFlags::MANAGED)
-            && !resource.is(RscFlags::FAILED)
-            && !self[node].unclean
-    }
-
-    /// The instance that an announced task has changed on a node. None if the task never ran, or
-    /// is still pending.
-    fn subject_on(&self, instances: &[RscIdx], node: NodeIdx, task: &Task) -> Option<RscIdx> {
-        let mut instances = instances.iter().copied();
-        let Some(active) = instances.clone().find(|rsc| self[*rsc].running_on.contains(&node))
-        else {
-            // A stopped instance has no number of its own.
-            let inactive = instances.clone().find(|rsc| self[*rsc].running_on.is_empty());
-            return inactive
-                .or(instances.next_back())
-                .filter(|_| matches!(task, Task::Stop | Task::Demote));
+    let mut instances = Vec::new();
+    collect_primitives(cluster, clone, &mut instances);
+    let mut announced = BTreeSet::new();
+    for (node, history) in &cluster.owed_notifications {
+        let is_receiver = |rsc: &&RscIdx| {
+            let resource = &cluster[**rsc];
+            [&resource.id, &resource.def.id].map(Some).contains(&history.id.as_ref())
+                && can_be_notified(cluster, **rsc, *node)
         };
-        let is_promoted = self[active].role == Role::Promoted;
-        let has_effect = match task {
-            Task::Start => true,
-            Task::Promote => is_promoted,
-            Task::Demote => !is_promoted,
-            _ => false,
-        };
-        let is_settled = self[active].pending_task.as_ref() != Some(task);
-        (has_effect && is_settled).then_some(active)
+        let notification = history.owed_notifications().find(|it| it.task == *task);
+        let found = notification.zip(instances.iter().find(is_receiver));
+        if let Some((OwedNotification { nodes, .. }, rsc)) = found {
+            owed.receivers.push((*rsc, *node));
+            announced.extend(nodes.split_whitespace().filter_map(|name| cluster.node_named(name)));
+        }
     }
+    // Each member of a cloned group has its own state on a node.
+    let mut members: BTreeMap<&str, Vec<RscIdx>> = BTreeMap::new();
+    instances.iter().for_each(|rsc| members.entry(&cluster[*rsc].def.id).or_default().push(*rsc));
+    for node in announced {
+        let subjects = members.values().filter_map(|it| subject_on(cluster, it, node, task));
+        owed.subjects.extend(subjects.map(|it| (it, Some(node))));
+    }
+    if owed.subjects.is_empty() {
+        return Owed::default();
+    }
+    for &rsc in instances.iter().filter(|_| *task == Task::Start) {
+        let is_pending = cluster[rsc].pending_task.as_ref() == Some(task);
+        let start = cluster.latest_action(rsc, task, cluster[rsc].assigned_node());
+        if let Some(start) = start.filter(|it| is_pending && belongs_in_graph(cluster, *it)) {
+            owed.subjects.push((rsc, cluster.actions[start].node));
+            owed.repeated_starts.push(start);
+        }
+    }
+    // The others may have been notified while the action had only lost its controller.
+    let is_late = |(rsc, _): &(RscIdx, _)| owed.receivers.iter().any(|(it, _)| it == rsc);
+    if owed.subjects.iter().any(is_late) {
+        let active =
+            instances.iter().flat_map(|rsc| cluster[*rsc].running_on.iter().map(|it| (*rsc, *it)));
+        owed.receivers =
+            active.filter(|(rsc, node)| can_be_notified(cluster, *rsc, *node)).collect();
+    }
+    owed
+}
 
-    fn collect_primitives(&self, rsc: RscIdx, into: &mut Vec<RscIdx>) {
-        into.extend(self[rsc].children.is_empty().then_some(rsc));
-        self[rsc].children.iter().for_each(|child| self.collect_primitives(*child, into));
-    }
+fn can_be_notified(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bool {
+    let resource = &cluster[rsc];
+    resource.running_on.contains(&node)
+        && resource.is(RscFlags::MANAGED)
+        && !resource.is(RscFlags::FAILED)
+        && !cluster[node].unclean
+}
+
+/// The instance that an announced task has changed on a node. None if the task never ran, or
+/// is still pending.
+fn subject_on(
+    cluster: &Cluster,
+    instances: &[RscIdx],
+    node: NodeIdx,
+    task: &Task,
+) -> Option<RscIdx> {
+    let mut instances = instances.iter().copied();
+    let Some(active) = instances.clone().find(|rsc| cluster[*rsc].running_on.contains(&node))
+    else {
+        // A stopped instance has no number of its own.
+        let inactive = instances.clone().find(|rsc| cluster[*rsc].running_on.is_empty());
+        return inactive
+            .or(instances.next_back())
+            .filter(|_| matches!(task, Task::Stop | Task::Demote));
+    };
+    let is_promoted = cluster[active].role == Role::Promoted;
+    let has_effect = match task {
+        Task::Start => true,
+        Task::Promote => is_promoted,
+        Task::Demote => !is_promoted,
+        _ => false,
+    };
+    let is_settled = cluster[active].pending_task.as_ref() != Some(task);
+    (has_effect && is_settled).then_some(active)
+}
+
+fn collect_primitives(cluster: &Cluster, rsc: RscIdx, into: &mut Vec<RscIdx>) {
+    into.extend(cluster[rsc].children.is_empty().then_some(rsc));
+    cluster[rsc].children.iter().for_each(|child| collect_primitives(cluster, *child, into));
 }

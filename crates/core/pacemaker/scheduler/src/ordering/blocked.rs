@@ -5,7 +5,9 @@ use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Relation, Role, RscIdx};
 
-use crate::plan::Plan;
+use super::Orderer;
+use crate::common::graph_filter::belongs_in_graph;
+use crate::constraints::ColocationLists;
 
 /// A search for dependents to block. Each member of a group or clone would repeat it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,10 +18,10 @@ pub(crate) struct Blocking {
     version: (usize, usize),
 }
 
-impl Plan {
+impl Orderer<'_> {
     /// Blocks what is colocated with a resource that cannot start, or be promoted.
-    pub(crate) fn block_colocation_dependents(&mut self, at: ActionIdx) {
-        let action = &self.actions[at];
+    pub(super) fn block_colocation_dependents(&mut self, at: ActionIdx) {
+        let action = &self.cluster.actions[at];
         let starts = action.task == Task::Start;
         if action.is(ActionFlags::RUNNABLE) || (!starts && action.task != Task::Promote) {
             return;
@@ -27,21 +29,23 @@ impl Plan {
         let (Some(reason), task) = (action.rsc, action.task.clone()) else {
             return;
         };
-        let outer = self.uber_parent(reason);
-        let rsc = self[outer].parent.unwrap_or(outer);
-        let version = (self.actions.len(), self.actions.changes().len());
+        let outer = self.cluster.uber_parent(reason);
+        let rsc = self.cluster[outer].parent.unwrap_or(outer);
+        let version = (self.cluster.actions.len(), self.cluster.actions.changes().len());
         let blocking = Blocking { primary: rsc, starts, version };
-        if self.actions.tracks_changes() && self.last_blocking.replace(blocking) == Some(blocking) {
+        if self.cluster.actions.tracks_changes()
+            && self.last_blocking.replace(blocking) == Some(blocking)
+        {
             return;
         }
         let can = |child: &RscIdx| {
-            let found = self.latest_action(*child, &task, None);
-            found.is_none_or(|found| self.actions[found].is(ActionFlags::RUNNABLE))
+            let found = self.cluster.latest_action(*child, &task, None);
+            found.is_none_or(|found| self.cluster.actions[found].is(ActionFlags::RUNNABLE))
         };
-        if self[rsc].children.iter().any(can) {
+        if self.cluster[rsc].children.iter().any(can) {
             return;
         }
-        for index in self.with_this(rsc) {
+        for index in ColocationLists::new(self.cluster, self.colocations).with_this(rsc) {
             let colocation = &self.colocations[index];
             if colocation.score < INFINITY || (!starts && colocation.primary_role != Role::Promoted)
             {
@@ -57,9 +61,9 @@ impl Plan {
     /// its successors had been evaluated.
     pub(super) fn block_ordered_after(&mut self) {
         let blocks = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::ASYMMETRIC;
-        let mut open: Vec<ActionIdx> = self.actions.latest_first().collect();
+        let mut open: Vec<ActionIdx> = self.cluster.actions.latest_first().collect();
         while let Some(first) = open.pop() {
-            let action = &self.actions[first];
+            let action = &self.cluster.actions[first];
             if action.flags.any(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL | ActionFlags::PSEUDO)
                 || !matches!(action.task, Task::Start | Task::Promote)
                 || mutant::active("SCHED-34/remove")
@@ -67,29 +71,32 @@ impl Plan {
                 continue;
             }
             for then in action.after.clone() {
-                let is_missed =
-                    mutant::active("SCHED-34/weaken") && self.actions[then.action].is_recurring();
-                if then.how.any(blocks) && self.belongs_in_graph(then.action) && !is_missed {
+                let is_missed = mutant::active("SCHED-34/weaken")
+                    && self.cluster.actions[then.action].is_recurring();
+                if then.how.any(blocks) && belongs_in_graph(self.cluster, then.action) && !is_missed
+                {
                     self.update_for_orderings(then.action);
-                    open.extend(Some(then.action).filter(|it| !self.belongs_in_graph(*it)));
+                    open.extend(
+                        Some(then.action).filter(|it| !belongs_in_graph(self.cluster, *it)),
+                    );
                 }
             }
         }
     }
 
     fn block(&mut self, rsc: RscIdx, task: &Task, reason: RscIdx) {
-        for at in self[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
-            let action = &self.actions[at];
+        for at in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
+            let action = &self.cluster.actions[at];
             if action.is(ActionFlags::RUNNABLE) && action.task == *task {
-                let text = format!("colocation with {}", self[reason].id);
-                let action = &mut self.actions[at];
+                let text = format!("colocation with {}", self.cluster[reason].id);
+                let action = &mut self.cluster.actions[at];
                 action.flags.clear(ActionFlags::RUNNABLE);
                 action.because(Some(&text), false);
                 self.block_colocation_dependents(at);
                 self.update_for_orderings(at);
             }
         }
-        for child in self[rsc].children.clone() {
+        for child in self.cluster[rsc].children.clone() {
             self.block(child, task, reason);
         }
     }

@@ -2,30 +2,26 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{Relation, RscFlags};
+use sched_model::{Cluster, Relation, RscFlags};
 
-use crate::plan::Plan;
-
-impl Plan {
-    /// An abort between the two actions would otherwise leave a failed resource that seems healthy.
-    /// A removed resource stops anyway, and a connection's start waits for the clearing.
-    pub(super) fn order_clearing_after_stops(&mut self) {
-        if !self.verdict.is_planned || mutant::active("SCHED-46/remove") {
-            return;
-        }
-        for clear in self.actions.latest_first() {
-            let action = &self.actions[clear];
-            let rsc = action.rsc.filter(|rsc| {
-                let resource = &self[*rsc];
-                let is_exempt = resource.is(RscFlags::REMOVED)
-                    || resource.is_remote_node
-                    || resource.parent.is_some() && mutant::active("SCHED-46/weaken");
-                action.task == Task::ClearFailcount && !is_exempt
-            });
-            let Some((rsc, node)) = rsc.zip(action.node) else { continue };
-            for stop in self.actions_on(rsc, &Task::Stop, node) {
-                self.actions.order(stop, clear, Relation::ORDERED);
-            }
+/// An abort between the two actions would otherwise leave a failed resource that seems healthy.
+/// A removed resource stops anyway, and a connection's start waits for the clearing.
+pub(super) fn order_clearing_after_stops(cluster: &mut Cluster) {
+    if !cluster.verdict.is_planned || mutant::active("SCHED-46/remove") {
+        return;
+    }
+    for clear in cluster.actions.latest_first() {
+        let action = &cluster.actions[clear];
+        let rsc = action.rsc.filter(|rsc| {
+            let resource = &cluster[*rsc];
+            let is_exempt = resource.is(RscFlags::REMOVED)
+                || resource.is_remote_node
+                || resource.parent.is_some() && mutant::active("SCHED-46/weaken");
+            action.task == Task::ClearFailcount && !is_exempt
+        });
+        let Some((rsc, node)) = rsc.zip(action.node) else { continue };
+        for stop in cluster.actions_on(rsc, &Task::Stop, node) {
+            cluster.actions.order(stop, clear, Relation::ORDERED);
         }
     }
 }

@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use sched_model::action::Actions;
 use sched_model::{ActionIdx, Kind};
 
+use super::Orderer;
 use super::members::MemberTally;
-use crate::plan::Plan;
 
 /// Fewer inputs than this are evaluated faster than they are tracked.
 const MANY_INPUTS: usize = 8;
@@ -48,11 +48,11 @@ impl TrackedInputs {
     }
 }
 
-impl Plan {
+impl Orderer<'_> {
     /// The position of the last input before `end` whose evaluation may have an effect.
     pub(super) fn next_input(&mut self, then: ActionIdx, end: usize) -> Option<usize> {
         let Some(tally) = self.tally_if_tracked(then) else { return end.checked_sub(1) };
-        let facts = (self.actions.len(), tally.required > 0, tally.unrunnable > 0);
+        let facts = (self.cluster.actions.len(), tally.required > 0, tally.unrunnable > 0);
         if let Some(inputs) = self.tracked_inputs.get_mut(&then)
             && inputs.facts == facts
             && inputs.catch_up(&self.cluster.actions, then)
@@ -67,21 +67,24 @@ impl Plan {
 
     /// A group hands the inputs of its start or stop down to its members, so these are not tracked.
     fn tally_if_tracked(&mut self, then: ActionIdx) -> Option<MemberTally> {
-        let action = &self.actions[then];
+        let action = &self.cluster.actions[then];
         let group = action.rsc.filter(|rsc| {
             action.before.len() >= MANY_INPUTS
-                && self.actions.tracks_changes()
-                && self[*rsc].kind() == Kind::Group
-                && self[*rsc].children.len() >= MANY_INPUTS
+                && self.cluster.actions.tracks_changes()
+                && self.cluster[*rsc].kind() == Kind::Group
+                && self.cluster[*rsc].children.len() >= MANY_INPUTS
         })?;
-        Some(self.member_tally(group, then, None)).filter(|tally| !tally.shares_task)
+        Some(self.tallies.member_tally(self.cluster, group, then, None))
+            .filter(|tally| !tally.shares_task)
     }
 
     fn all_inputs(&self, then: ActionIdx) -> TrackedInputs {
-        let changes_seen = self.actions.changes().len();
+        let changes_seen = self.cluster.actions.changes().len();
         let mut inputs = TrackedInputs { changes_seen, ..TrackedInputs::default() };
-        for (position, input) in self.actions[then].before.iter().enumerate() {
-            if self.actions[input.action].rsc.is_some_and(|rsc| self[rsc].kind() != Kind::Primitive)
+        for (position, input) in self.cluster.actions[then].before.iter().enumerate() {
+            if self.cluster.actions[input.action]
+                .rsc
+                .is_some_and(|rsc| self.cluster[rsc].kind() != Kind::Primitive)
             {
                 inputs.collective.insert(position);
             } else {

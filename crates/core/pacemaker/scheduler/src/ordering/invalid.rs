@@ -1,47 +1,43 @@
 //! Relations that cannot be kept.
 
 use pcmk_types::Task;
-use sched_model::{ActionIdx, NodeIdx, Relation, RscIdx};
+use sched_model::{ActionIdx, Cluster, NodeIdx, Relation, RscIdx};
 
-use crate::plan::Plan;
+use crate::common::graph_filter::has_loop;
 
-impl Plan {
-    pub(super) fn disable_invalid_orderings(&mut self) {
-        for action in self.actions.latest_first() {
-            for at in (0..self.actions[action].before.len()).rev() {
-                if self.is_invalid(action, at) {
-                    self.actions[action].before[at].how = Relation::NONE;
-                }
+pub(super) fn disable_invalid_orderings(cluster: &mut Cluster) {
+    for action in cluster.actions.latest_first() {
+        for at in (0..cluster.actions[action].before.len()).rev() {
+            if is_invalid(cluster, action, at) {
+                cluster.actions[action].before[at].how = Relation::NONE;
             }
         }
     }
+}
 
-    fn is_invalid(&mut self, action: ActionIdx, at: usize) -> bool {
-        let input = self.actions[action].before[at];
-        let rsc = self.actions[action].rsc;
-        let other = &self.actions[input.action];
-        let between = (other.rsc, rsc);
-        // What counts is the connection, also where the configuration calls the node a member.
-        let container = |node: NodeIdx| self[self[node].connection?].container;
-        let own_guest = |rsc: RscIdx| {
-            !self[rsc].fillers.is_empty() && other.node.and_then(container) == Some(rsc)
-        };
-        if !input.how.has(Relation::GUEST_ALLOWED)
-            && other.rsc.is_some()
-            && rsc.is_some_and(own_guest)
-        {
-            if let (Some(first), Some(then)) = between {
-                let text = format!(
-                    "Invalid ordering constraint between {} and {}",
-                    self[first].id, self[then].id
-                );
-                self.reports.tolerated_warning("ordering_is_invalid", text);
-            }
-            return true;
+fn is_invalid(cluster: &mut Cluster, action: ActionIdx, at: usize) -> bool {
+    let input = cluster.actions[action].before[at];
+    let rsc = cluster.actions[action].rsc;
+    let other = &cluster.actions[input.action];
+    let between = (other.rsc, rsc);
+    // What counts is the connection, also where the configuration calls the node a member.
+    let container = |node: NodeIdx| cluster[cluster[node].connection?].container;
+    let own_guest = |rsc: RscIdx| {
+        !cluster[rsc].fillers.is_empty() && other.node.and_then(container) == Some(rsc)
+    };
+    if !input.how.has(Relation::GUEST_ALLOWED) && other.rsc.is_some() && rsc.is_some_and(own_guest)
+    {
+        if let (Some(first), Some(then)) = between {
+            let text = format!(
+                "Invalid ordering constraint between {} and {}",
+                cluster[first].id, cluster[then].id
+            );
+            cluster.reports.tolerated_warning("ordering_is_invalid", text);
         }
-        input.how == Relation::IF_ON_SAME_NODE_OR_TARGET
-            && rsc.is_some()
-            && self.actions[action].task == Task::MigrateTo
-            && self.has_loop(action, action, at)
+        return true;
     }
+    input.how == Relation::IF_ON_SAME_NODE_OR_TARGET
+        && rsc.is_some()
+        && cluster.actions[action].task == Task::MigrateTo
+        && has_loop(cluster, action, action, at)
 }

@@ -6,10 +6,9 @@
 use std::collections::BTreeMap;
 
 use pcmk_types::Task;
-use sched_model::{ActionFlags, ActionIdx, NodeIdx, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, RscIdx};
 
-use crate::actions::atomic_task;
-use crate::plan::Plan;
+use crate::common::resources::atomic_task;
 
 /// The members' actions that one action of their group stands for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -50,72 +49,73 @@ pub(crate) struct MemberTallies {
 /// Smaller groups are read faster than they are looked up.
 const LARGE_GROUP: usize = 4;
 
-impl Plan {
+impl MemberTallies {
     pub(super) fn member_tally(
         &mut self,
+        cluster: &mut Cluster,
         group: RscIdx,
         action: ActionIdx,
         node: Option<NodeIdx>,
     ) -> MemberTally {
-        let is_large = self[group].children.len() >= LARGE_GROUP;
-        if node.is_some() || !is_large || !self.actions.tracks_changes() {
-            return self.read_members(group, action, node, |_, _| {});
+        let is_large = cluster[group].children.len() >= LARGE_GROUP;
+        if node.is_some() || !is_large || !cluster.actions.tracks_changes() {
+            return read_members(cluster, group, action, node, |_, _| {});
         }
-        self.update_tallies();
-        if let Some(tally) = self.tallies.by_group_action.get(&action) {
+        self.update_tallies(cluster);
+        if let Some(tally) = self.by_group_action.get(&action) {
             return *tally;
         }
-        let mut counted = std::mem::take(&mut self.tallies.counted);
-        let tally = self.read_members(group, action, None, |found, how| {
+        let mut counted = std::mem::take(&mut self.counted);
+        let tally = read_members(cluster, group, action, None, |found, how| {
             counted.entry(found).or_default().push((action, how));
         });
-        self.tallies.counted = counted;
-        self.tallies.by_group_action.insert(action, tally);
+        self.counted = counted;
+        self.by_group_action.insert(action, tally);
         tally
     }
 
-    fn read_members(
-        &self,
-        group: RscIdx,
-        action: ActionIdx,
-        node: Option<NodeIdx>,
-        mut on_found: impl FnMut(ActionIdx, CountedAction),
-    ) -> MemberTally {
-        let (task, mut tally) = (&self.actions[action].task, MemberTally::default());
-        let member_task = atomic_task(task, true);
-        for member in &self[group].children {
-            tally.shares_task =
-                tally.shares_task || self.latest_action(*member, task, node).is_some();
-            match self.latest_action(*member, &member_task, node) {
-                Some(found) => {
-                    let how = CountedAction {
-                        flags: self.actions[found].flags,
-                        can_block: !tally.is_incomplete,
-                    };
-                    tally.count(how, 1);
-                    on_found(found, how);
-                }
-                None => tally.is_incomplete = !matches!(member_task, Task::Stop | Task::Demote),
-            }
+    fn update_tallies(&mut self, cluster: &mut Cluster) {
+        let actions = &cluster.actions;
+        let unseen = &actions.changes()[self.changes_seen..];
+        if self.actions != actions.len() {
+            *self = MemberTallies { actions: actions.len(), ..MemberTallies::default() };
         }
-        tally
-    }
-
-    fn update_tallies(&mut self) {
-        let (actions, tallies) = (&self.cluster.actions, &mut self.tallies);
-        let unseen = &actions.changes()[tallies.changes_seen..];
-        if tallies.actions != actions.len() {
-            *tallies = MemberTallies { actions: actions.len(), ..MemberTallies::default() };
-        }
-        tallies.changes_seen = actions.changes().len();
+        self.changes_seen = actions.changes().len();
         for touched in unseen.iter().copied() {
             let flags = actions[touched].flags;
-            for (group_action, old) in tallies.counted.get_mut(&touched).into_iter().flatten() {
-                let tally = tallies.by_group_action.entry(*group_action).or_default();
+            for (group_action, old) in self.counted.get_mut(&touched).into_iter().flatten() {
+                let tally = self.by_group_action.entry(*group_action).or_default();
                 tally.count(*old, -1);
                 old.flags = flags;
                 tally.count(*old, 1);
             }
         }
     }
+}
+
+fn read_members(
+    cluster: &Cluster,
+    group: RscIdx,
+    action: ActionIdx,
+    node: Option<NodeIdx>,
+    mut on_found: impl FnMut(ActionIdx, CountedAction),
+) -> MemberTally {
+    let (task, mut tally) = (&cluster.actions[action].task, MemberTally::default());
+    let member_task = atomic_task(task, true);
+    for member in &cluster[group].children {
+        tally.shares_task =
+            tally.shares_task || cluster.latest_action(*member, task, node).is_some();
+        match cluster.latest_action(*member, &member_task, node) {
+            Some(found) => {
+                let how = CountedAction {
+                    flags: cluster.actions[found].flags,
+                    can_block: !tally.is_incomplete,
+                };
+                tally.count(how, 1);
+                on_found(found, how);
+            }
+            None => tally.is_incomplete = !matches!(member_task, Task::Stop | Task::Demote),
+        }
+    }
+    tally
 }

@@ -12,23 +12,37 @@ mod clearing;
 mod collective;
 mod demotion;
 mod dependents;
-mod holds;
+pub(crate) mod flags;
+pub(crate) mod holds;
 mod inputs;
 mod invalid;
-mod members;
+pub(crate) mod members;
+mod migration;
 mod pending;
 mod probes;
+mod resolve;
 mod update;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use pcmk_types::Task;
-use sched_model::{ActionFlags, ActionIdx, Relation, Role, RscIdx};
+use sched_model::{ActionIdx, Cluster};
 
-pub(crate) use self::blocked::Blocking;
-pub(crate) use self::inputs::TrackedInputs;
-pub(crate) use self::members::MemberTallies;
-use crate::plan::{End, Order, Plan};
+use self::blocked::Blocking;
+use self::claims::order_after_claim_probes;
+use self::clearing::order_clearing_after_stops;
+use self::demotion::require_promotions_after_restarts;
+use self::dependents::{interrupt_dependents, skip_unreachable_dependents};
+use self::holds::{HeldActions, apply_holds, name_missing_probes};
+use self::inputs::TrackedInputs;
+use self::invalid::disable_invalid_orderings;
+use self::members::MemberTallies;
+use self::migration::cancel_looping_migration;
+use self::pending::order_after_pending_starts;
+use self::probes::order_probes;
+use self::resolve::apply_order;
+use crate::actions::recurring::{UnpromotedOp, monitor_blocked_promotions};
+use crate::constraints::{Colocations, Constraints, Orderings};
+use crate::exclusions::Blocked;
 
 /// Which ends of a relation have changed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -47,56 +61,81 @@ impl Changed {
     }
 }
 
-impl Plan {
-    /// Applies all orders.
-    pub(crate) fn apply_orderings(&mut self) {
-        let orders = std::mem::take(&mut self.orders);
-        for order in &orders {
-            self.apply_order(order);
-        }
-        self.order_clearing_after_stops();
-        self.apply_holds();
-        self.track_changes(true);
-        for action in self.actions.latest_first() {
-            self.block_colocation_dependents(action);
-        }
-        self.track_changes(false);
-        self.order_probes(&orders);
-        self.track_changes(true);
-        self.orders = orders;
-        self.evaluate_orders();
-        self.block_ordered_after();
-        self.name_missing_probes();
-        self.skip_unreachable_dependents();
-        self.monitor_blocked_promotions();
-        self.order_after_pending_starts();
-        self.disable_invalid_orderings();
-        while self.cancel_looping_migration() {
-            self.evaluate_orders();
-        }
-        self.order_after_claim_probes();
-    }
+/// The actions and instances that the ordering phase has blocked for a reason of its own.
+pub(crate) struct OrderingOutcome {
+    pub(crate) held_actions: HeldActions,
+    /// The instances that an interleaved ordering has taken off their nodes.
+    pub(crate) unpaired: Vec<Blocked>,
+}
 
-    /// The inputs of an action, and those of each input that `is_passed` selects.
-    fn inputs_through(
-        &self,
-        then: ActionIdx,
-        is_passed: impl Fn(ActionIdx) -> bool,
-    ) -> BTreeSet<ActionIdx> {
-        let (mut found, mut open) = (BTreeSet::new(), vec![then]);
-        while let Some(action) = open.pop() {
-            let inputs = self.actions[action].before.iter().map(|edge| edge.action);
-            open.extend(inputs.filter(|input| found.insert(*input) && is_passed(*input)));
-        }
-        found
+/// Turns the orderings into edges between actions, and decides which actions are required and runnable.
+pub(crate) fn apply_orderings(
+    cluster: &mut Cluster,
+    constraints: &Constraints,
+    claim_probes: &[ActionIdx],
+    unpromoted_ops: Vec<UnpromotedOp>,
+    tallies: &mut MemberTallies,
+) -> OrderingOutcome {
+    let Constraints { colocations, orderings, .. } = constraints;
+    let mut held_actions = HeldActions::new();
+    for order in orderings.iter() {
+        apply_order(cluster, order);
     }
+    order_clearing_after_stops(cluster);
+    apply_holds(cluster, &mut held_actions);
 
+    let mut orderer = Orderer {
+        cluster,
+        tallies,
+        colocations,
+        orderings,
+        tracked_inputs: BTreeMap::new(),
+        last_blocking: None,
+        unpaired: Vec::new(),
+    };
+    orderer.track_changes(true);
+    for action in orderer.cluster.actions.latest_first() {
+        orderer.block_colocation_dependents(action);
+    }
+    orderer.track_changes(false);
+    order_probes(orderer.cluster, orderings);
+    orderer.track_changes(true);
+    orderer.evaluate_orders();
+    orderer.block_ordered_after();
+
+    // These steps depend on which actions have turned out to be required and runnable.
+    name_missing_probes(orderer.cluster, &mut held_actions);
+    skip_unreachable_dependents(orderer.cluster);
+    monitor_blocked_promotions(orderer.cluster, unpromoted_ops);
+    order_after_pending_starts(orderer.cluster);
+    disable_invalid_orderings(orderer.cluster);
+    while cancel_looping_migration(orderer.cluster) {
+        orderer.evaluate_orders();
+    }
+    order_after_claim_probes(orderer.cluster, claim_probes);
+    OrderingOutcome { held_actions, unpaired: orderer.unpaired }
+}
+
+/// Propagates the flags of actions along their edges.
+struct Orderer<'a> {
+    cluster: &'a mut Cluster,
+    tallies: &'a mut MemberTallies,
+    colocations: &'a Colocations,
+    orderings: &'a Orderings,
+    tracked_inputs: BTreeMap<ActionIdx, TrackedInputs>,
+    last_blocking: Option<Blocking>,
+    unpaired: Vec<Blocked>,
+}
+
+impl Orderer<'_> {
     fn evaluate_orders(&mut self) {
         loop {
-            for action in self.actions.latest_first() {
+            for action in self.cluster.actions.latest_first() {
                 self.update_for_orderings(action);
             }
-            if !self.require_promotions_after_restarts() && !self.interrupt_dependents() {
+            if !require_promotions_after_restarts(self.cluster, self.orderings)
+                && !interrupt_dependents(self.cluster, self.orderings)
+            {
                 break;
             }
         }
@@ -104,84 +143,21 @@ impl Plan {
 
     /// The results that are kept to save time rely on the record of changes, and end with it.
     fn track_changes(&mut self, is_on: bool) {
-        self.actions.track_changes(is_on);
-        (self.tallies, self.tracked_inputs, self.last_blocking) = Default::default();
+        self.cluster.actions.track_changes(is_on);
+        (*self.tallies, self.tracked_inputs, self.last_blocking) = Default::default();
     }
+}
 
-    fn apply_order(&mut self, order: &Order) {
-        if let Some(rsc) = order.first.rsc {
-            self.order_from(rsc, order);
-        } else if let Some(rsc) = order.then.rsc {
-            self.order_to(order.first.action, rsc, order);
-        } else if let (Some(first), Some(then)) = (order.first.action, order.then.action) {
-            self.actions.order(first, then, order.how);
-        }
+/// The inputs of an action, and those of each input that `is_passed` selects.
+fn inputs_through(
+    cluster: &Cluster,
+    then: ActionIdx,
+    is_passed: impl Fn(ActionIdx) -> bool,
+) -> BTreeSet<ActionIdx> {
+    let (mut found, mut open) = (BTreeSet::new(), vec![then]);
+    while let Some(action) = open.pop() {
+        let inputs = cluster.actions[action].before.iter().map(|edge| edge.action);
+        open.extend(inputs.filter(|input| found.insert(*input) && is_passed(*input)));
     }
-
-    /// The actions that one end of an order means.
-    fn actions_meant(&mut self, rsc: RscIdx, end: &End) -> Vec<ActionIdx> {
-        match (end.action, &end.task) {
-            (Some(action), _) => vec![action],
-            (None, Some(task)) => {
-                let found = self.actions_for(rsc, task, None);
-                // Histories are deleted by actions of either name.
-                let is_short = found.is_empty() && *task == Task::LrmDelete;
-                if is_short { self.actions_for(rsc, &Task::Delete, None) } else { found }
-            }
-            (None, None) => Vec::new(),
-        }
-    }
-
-    fn order_from(&mut self, rsc: RscIdx, order: &Order) {
-        let mut firsts = self.actions_meant(rsc, &order.first);
-        if firsts.is_empty() && order.then.rsc != Some(rsc) {
-            firsts.extend(self.first_to_be(rsc, order.first.task.as_ref()));
-        }
-        let then_rsc = match (order.then.rsc, order.then.action) {
-            (Some(rsc), _) => Some(rsc),
-            (None, Some(action)) => self.actions[action].rsc,
-            (None, None) => return,
-        };
-        for first in firsts {
-            match (then_rsc, order.then.action) {
-                (Some(rsc), _) => self.order_to(Some(first), rsc, order),
-                (None, Some(then)) => {
-                    self.actions.order(first, then, order.how);
-                }
-                (None, None) => {}
-            }
-        }
-    }
-
-    /// An action that was not made yet; made, unless the resource is where it leads.
-    fn first_to_be(&mut self, rsc: RscIdx, task: Option<&Task>) -> Option<ActionIdx> {
-        let task = task?;
-        let role = self.state(rsc, true);
-        if (role == Role::Stopped && *task == Task::Stop)
-            || (role == Role::Unpromoted && *task == Task::Demote)
-        {
-            return None;
-        }
-        Some(self.task_action(rsc, task.clone(), None, true))
-    }
-
-    fn order_to(&mut self, first: Option<ActionIdx>, rsc: RscIdx, order: &Order) {
-        let thens = self.actions_meant(rsc, &order.then);
-        let mut how = order.how;
-        let Some(first) = first else {
-            if how.has(Relation::FIRST_IMPLIES_THEN) {
-                for then in thens {
-                    self.actions[then].flags.clear(ActionFlags::RUNNABLE);
-                }
-            }
-            return;
-        };
-        let action = &self.actions[first];
-        if action.rsc == Some(rsc) && action.is(ActionFlags::MIGRATION_ABORT) {
-            how.clear(Relation::FIRST_IMPLIES_THEN);
-        }
-        for then in thens {
-            self.actions.order(first, then, how);
-        }
-    }
+    found
 }

@@ -5,55 +5,47 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, Relation, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, RscIdx};
 
-use crate::plan::Plan;
+use crate::common::graph_filter::belongs_in_graph;
 
-impl Plan {
-    /// Whether a resource counts as promoted only because its promotion is pending.
-    pub(crate) fn repeats_promotion(&self, rsc: RscIdx) -> bool {
-        self[rsc].pending_task == Some(Task::Promote) && !mutant::active("SCHED-15/remove")
+/// A repeated start is optional, or it would restart the resource. The graph therefore omits
+/// the `running` events of its group or clone, and their dependents must wait for the start.
+pub(super) fn order_after_pending_starts(cluster: &mut Cluster) {
+    if mutant::active("SCHED-15/remove") || mutant::active("SCHED-15/weaken") {
+        return;
     }
-
-    /// A repeated start is optional, or it would restart the resource. The graph therefore omits
-    /// the `running` events of its group or clone, and their dependents must wait for the start.
-    pub(super) fn order_after_pending_starts(&mut self) {
-        if mutant::active("SCHED-15/remove") || mutant::active("SCHED-15/weaken") {
-            return;
+    let repeated = ActionFlags::OPTIONAL | ActionFlags::ALWAYS_IN_GRAPH;
+    for start in cluster.actions.latest_first() {
+        let action = &cluster.actions[start];
+        if let Some(rsc) = action.rsc.filter(|_| action.is(repeated) && action.task == Task::Start)
+            && cluster[rsc].pending_task == Some(Task::Start)
+            && belongs_in_graph(cluster, start)
+        {
+            for dependent in dependents_of_parents(cluster, rsc, start) {
+                cluster.actions.order(start, dependent, Relation::ORDERED);
+            }
         }
-        let repeated = ActionFlags::OPTIONAL | ActionFlags::ALWAYS_IN_GRAPH;
-        for start in self.actions.latest_first() {
-            let action = &self.actions[start];
-            if let Some(rsc) =
-                action.rsc.filter(|_| action.is(repeated) && action.task == Task::Start)
-                && self[rsc].pending_task == Some(Task::Start)
-                && self.belongs_in_graph(start)
+    }
+}
+
+/// The required actions that follow a start through optional `running` events of its parents.
+fn dependents_of_parents(cluster: &Cluster, rsc: RscIdx, start: ActionIdx) -> Vec<ActionIdx> {
+    let (mut events, mut dependents) = (vec![start], Vec::new());
+    let mut visited = 0;
+    while let Some(&event) = events.get(visited) {
+        visited += 1;
+        for next in cluster.actions[event].after.iter().map(|related| related.action) {
+            let action = &cluster.actions[next];
+            if !action.is(ActionFlags::OPTIONAL) {
+                dependents.extend((event != start).then_some(next));
+            } else if action.key.ends_with("_running_0")
+                && action.rsc.is_some_and(|parent| cluster.is_inside(rsc, parent))
+                && !events.contains(&next)
             {
-                for dependent in self.dependents_of_parents(rsc, start) {
-                    self.actions.order(start, dependent, Relation::ORDERED);
-                }
+                events.push(next);
             }
         }
     }
-
-    /// The required actions that follow a start through optional `running` events of its parents.
-    fn dependents_of_parents(&self, rsc: RscIdx, start: ActionIdx) -> Vec<ActionIdx> {
-        let (mut events, mut dependents) = (vec![start], Vec::new());
-        let mut visited = 0;
-        while let Some(&event) = events.get(visited) {
-            visited += 1;
-            for next in self.actions[event].after.iter().map(|related| related.action) {
-                let action = &self.actions[next];
-                if !action.is(ActionFlags::OPTIONAL) {
-                    dependents.extend((event != start).then_some(next));
-                } else if action.key.ends_with("_running_0")
-                    && action.rsc.is_some_and(|parent| self.is_inside(rsc, parent))
-                    && !events.contains(&next)
-                {
-                    events.push(next);
-                }
-            }
-        }
-        dependents
-    }
+    dependents
 }

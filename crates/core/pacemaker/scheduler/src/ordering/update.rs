@@ -6,11 +6,14 @@ use sched_model::{
     ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
 };
 
-use super::Changed;
-use crate::plan::Plan;
+use super::demotion::is_already_satisfied;
+use super::flags::action_flags;
+use super::{Changed, Orderer};
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
+
 const RUNNABLE: ActionFlags = ActionFlags::RUNNABLE;
+
 const MIGRATABLE: ActionFlags = ActionFlags::MIGRATABLE;
 
 /// A relation that is looked at: its ends, and what is known of the first.
@@ -24,28 +27,28 @@ struct Pair {
     at: usize,
 }
 
-impl Plan {
+impl Orderer<'_> {
     /// Works out what all that comes before an action means for it, and for them.
-    pub(crate) fn update_for_orderings(&mut self, then: ActionIdx) {
-        let last = self.actions[then].flags;
-        let counts = self.actions[then].is(ActionFlags::MIN_RUNNABLE);
+    pub(super) fn update_for_orderings(&mut self, then: ActionIdx) {
+        let last = self.cluster.actions[then].flags;
+        let counts = self.cluster.actions[then].is(ActionFlags::MIN_RUNNABLE);
         if counts {
-            let action = &mut self.actions[then];
+            let action = &mut self.cluster.actions[then];
             action.runnable_before = 0;
             action.required_runnable_before = action.required_runnable_before.max(1);
             action.flags.clear(RUNNABLE);
         }
         let mut changed = Changed::default();
-        let mut end = self.actions[then].before.len();
+        let mut end = self.cluster.actions[then].before.len();
         while let Some(at) = self.next_input(then, end) {
             self.look_at(then, at, &mut changed);
             end = at;
         }
         if counts {
-            changed.then = last != self.actions[then].flags;
+            changed.then = last != self.cluster.actions[then].flags;
         }
         if changed.then {
-            if last.has(RUNNABLE) && !self.actions[then].is(RUNNABLE) {
+            if last.has(RUNNABLE) && !self.cluster.actions[then].is(RUNNABLE) {
                 self.block_colocation_dependents(then);
             }
             self.update_for_orderings(then);
@@ -54,18 +57,20 @@ impl Plan {
     }
 
     pub(super) fn update_all_after(&mut self, action: ActionIdx) {
-        for at in (0..self.actions[action].after.len()).rev() {
-            let after = self.actions[action].after[at].action;
+        for at in (0..self.cluster.actions[action].after.len()).rev() {
+            let after = self.cluster.actions[action].after[at].action;
             self.update_for_orderings(after);
         }
     }
 
     fn look_at(&mut self, then: ActionIdx, at: usize, changed: &mut Changed) {
-        let related = self.actions[then].before[at];
+        let related = self.cluster.actions[then].before[at];
         let original = related.action;
         // Finding a group's node reads all its members, and only these cases use the nodes.
         let is_clone = |action: ActionIdx| {
-            self.actions[action].rsc.is_some_and(|rsc| self[rsc].kind() == Kind::Clone)
+            self.cluster.actions[action]
+                .rsc
+                .is_some_and(|rsc| self.cluster[rsc].kind() == Kind::Clone)
         };
         let needs_nodes =
             related.how.has(Relation::IF_ON_SAME_NODE) || is_clone(original) || is_clone(then);
@@ -76,24 +81,24 @@ impl Plan {
             && then_node.is_some()
             && first_node != then_node
         {
-            self.actions[then].before[at].how = Relation::NONE;
+            self.cluster.actions[then].before[at].how = Relation::NONE;
             return;
         }
         changed.first = false;
-        let first_rsc = self.actions[original].rsc;
+        let first_rsc = self.cluster.actions[original].rsc;
         if let Some(rsc) = first_rsc
             && related.how.has(Relation::THEN_CANCELS_FIRST)
-            && !self.actions[then].is(OPTIONAL)
+            && !self.cluster.actions[then].is(OPTIONAL)
         {
-            self.actions[original].flags.set(OPTIONAL);
-            if self.actions[original].task == Task::ReloadAgent {
-                self[rsc].flags.clear(RscFlags::RELOAD);
+            self.cluster.actions[original].flags.set(OPTIONAL);
+            if self.cluster.actions[original].task == Task::ReloadAgent {
+                self.cluster[rsc].flags.clear(RscFlags::RELOAD);
             }
         }
         let mut first = original;
-        if let (Some(first_rsc), Some(then_rsc)) = (first_rsc, self.actions[then].rsc)
+        if let (Some(first_rsc), Some(then_rsc)) = (first_rsc, self.cluster.actions[then].rsc)
             && first_rsc != then_rsc
-            && !self.is_inside(then_rsc, first_rsc)
+            && !self.cluster.is_inside(then_rsc, first_rsc)
         {
             first = self.action_that_counts(original, first_rsc);
         }
@@ -103,9 +108,9 @@ impl Plan {
             let pair = Pair { first, then, first_flags, then_flags, at };
             let more = self.update_pair(pair);
             changed.add(more);
-        } else if self.actions.order(first, then, related.how) {
+        } else if self.cluster.actions.order(first, then, related.how) {
             changed.then = true;
-            self.actions[then].before[at].how = Relation::NONE;
+            self.cluster.actions[then].before[at].how = Relation::NONE;
         }
         if changed.first {
             self.update_all_after(first);
@@ -115,10 +120,10 @@ impl Plan {
 
     /// Where an action is, a group's start counting as where the group will be.
     fn node_for_order(&self, action: ActionIdx) -> Option<NodeIdx> {
-        let action = &self.actions[action];
+        let action = &self.cluster.actions[action];
         match action.rsc {
-            Some(rsc) if self[rsc].kind() == Kind::Group && action.task == Task::Start => {
-                self.location(rsc, Whence::Assigned)
+            Some(rsc) if self.cluster[rsc].kind() == Kind::Group && action.task == Task::Start => {
+                self.cluster.location(rsc, Whence::Assigned)
             }
             _ => action.node,
         }
@@ -126,14 +131,15 @@ impl Plan {
 
     /// The action that stands for one of a group, clone or bundle: that all is done.
     fn action_that_counts(&self, action: ActionIdx, rsc: RscIdx) -> ActionIdx {
-        if self[rsc].kind() == Kind::Primitive {
+        if self.cluster[rsc].kind() == Kind::Primitive {
             return action;
         }
-        let key = &self.actions[action].key;
-        let found = self
-            .key_that_counts(key, rsc)
-            .and_then(|key| self.actions.latest(&self[rsc].actions, Some(&key), None, None));
-        let same = || self.actions.latest(&self[rsc].actions, Some(key), None, None);
+        let key = &self.cluster.actions[action].key;
+        let found = self.key_that_counts(key, rsc).and_then(|key| {
+            self.cluster.actions.latest(&self.cluster[rsc].actions, Some(&key), None, None)
+        });
+        let same =
+            || self.cluster.actions.latest(&self.cluster[rsc].actions, Some(key), None, None);
         match self.key_that_counts(key, rsc) {
             Some(_) => found.unwrap_or(action),
             None => same().unwrap_or(action),
@@ -156,75 +162,77 @@ impl Plan {
             Task::Notified => Task::Notified,
             _ => return None,
         };
-        let notifies = self[rsc].is(RscFlags::NOTIFY)
-            && (self[rsc].kind() == Kind::Clone || self.is_bundled(rsc));
+        let notifies = self.cluster[rsc].is(RscFlags::NOTIFY)
+            && (self.cluster[rsc].kind() == Kind::Clone || self.cluster.is_bundled(rsc));
         Some(if notifies { notify_key(id, "confirmed-post", &done) } else { op_key(id, &done, 0) })
     }
 
     fn flags_for_order(&mut self, action: ActionIdx, node: Option<NodeIdx>) -> ActionFlags {
-        let Some(rsc) = self.actions[action].rsc else { return self.actions[action].flags };
-        let flags = self.action_flags(rsc, action, None);
-        if node.is_none() || self[rsc].kind() != Kind::Clone {
+        let Some(rsc) = self.cluster.actions[action].rsc else {
+            return self.cluster.actions[action].flags;
+        };
+        let flags = action_flags(self.cluster, self.tallies, rsc, action, None);
+        if node.is_none() || self.cluster[rsc].kind() != Kind::Clone {
             return flags;
         }
-        let here = self.action_flags(rsc, action, node);
+        let here = action_flags(self.cluster, self.tallies, rsc, action, node);
         if flags.has(RUNNABLE) { here | RUNNABLE } else { here }
     }
 
     /// Goes through all that a relation may say.
     fn update_pair(&mut self, pair: Pair) -> Changed {
         let Pair { first, then, first_flags, then_flags, at } = pair;
-        let mut node = self.actions[then].node;
-        if self.actions[then].before[at].how.has(Relation::FIRST_IMPLIES_SAME_NODE_THEN) {
-            let how = &mut self.actions[then].before[at].how;
+        let mut node = self.cluster.actions[then].node;
+        if self.cluster.actions[then].before[at].how.has(Relation::FIRST_IMPLIES_SAME_NODE_THEN) {
+            let how = &mut self.cluster.actions[then].before[at].how;
             how.clear(Relation::FIRST_IMPLIES_SAME_NODE_THEN);
             how.set(Relation::FIRST_IMPLIES_THEN);
-            node = self.actions[first].node;
+            node = self.cluster.actions[first].node;
         }
         let mut changed = self.carry_need(pair, node);
         changed.add(self.carry_ability(pair, node));
-        let how = self.actions[then].before[at].how;
-        if self.actions[first].is(RUNNABLE)
+        let how = self.cluster.actions[then].before[at].how;
+        if self.cluster.actions[first].is(RUNNABLE)
             && how.has(Relation::FIRST_IMPLIES_THEN_GRAPHED)
             && !first_flags.has(OPTIONAL)
         {
-            self.actions.set_flag(then, ActionFlags::ALWAYS_IN_GRAPH, true);
+            self.cluster.actions.set_flag(then, ActionFlags::ALWAYS_IN_GRAPH, true);
         }
         if how.has(Relation::THEN_IMPLIES_FIRST_GRAPHED) && !then_flags.has(OPTIONAL) {
-            self.actions.set_flag(first, ActionFlags::ALWAYS_IN_GRAPH, true);
+            self.cluster.actions.set_flag(first, ActionFlags::ALWAYS_IN_GRAPH, true);
         }
         let binds = Relation::FIRST_IMPLIES_THEN
             | Relation::THEN_IMPLIES_FIRST
             | Relation::INTERMEDIATE_STOP;
-        if how.any(binds) && self.stop_is_blocked(first) && self.actions[then].is(RUNNABLE) {
-            self.actions[then].flags.clear(RUNNABLE);
+        if how.any(binds) && self.stop_is_blocked(first) && self.cluster.actions[then].is(RUNNABLE)
+        {
+            self.cluster.actions[then].flags.clear(RUNNABLE);
             changed.then = true;
         }
         changed
     }
 
     fn stop_is_blocked(&self, action: ActionIdx) -> bool {
-        let action = &self.actions[action];
-        action
-            .rsc
-            .is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED) && self[rsc].is(RscFlags::BLOCKED))
-            && !action.is(RUNNABLE)
+        let action = &self.cluster.actions[action];
+        action.rsc.is_some_and(|rsc| {
+            !self.cluster[rsc].is(RscFlags::MANAGED) && self.cluster[rsc].is(RscFlags::BLOCKED)
+        }) && !action.is(RUNNABLE)
             && action.task == Task::Stop
     }
 
     /// Relations by which one action being needed makes the other needed.
     fn carry_need(&mut self, pair: Pair, node: Option<NodeIdx>) -> Changed {
         let Pair { first, then, first_flags, at, .. } = pair;
-        let how = self.actions[then].before[at].how;
-        let then_rsc = self.actions[then].rsc;
+        let how = self.cluster.actions[then].before[at].how;
+        let then_rsc = self.cluster.actions[then].rsc;
         let mut changed = Changed::default();
         let optional = first_flags.masked(OPTIONAL);
         if how.has(Relation::FIRST_IMPLIES_THEN) {
             if let Some(rsc) = then_rsc {
                 let how = Relation::FIRST_IMPLIES_THEN;
                 changed.add(self.update_ordered(rsc, first, then, node, optional, OPTIONAL, how));
-            } else if !first_flags.has(OPTIONAL) && self.actions[then].is(OPTIONAL) {
-                self.actions[then].flags.clear(OPTIONAL);
+            } else if !first_flags.has(OPTIONAL) && self.cluster.actions[then].is(OPTIONAL) {
+                self.cluster.actions[then].flags.clear(OPTIONAL);
                 changed.then = true;
             }
         }
@@ -236,12 +244,12 @@ impl Plan {
             changed.add(self.update_ordered(rsc, first, then, node, first_flags, filter, how));
         }
         if how.has(Relation::THEN_IMPLIES_FIRST) {
-            if let Some(rsc) = self.actions[first].rsc {
+            if let Some(rsc) = self.cluster.actions[first].rsc {
                 let how = Relation::THEN_IMPLIES_FIRST;
                 let more = self.update_ordered(rsc, first, then, node, first_flags, OPTIONAL, how);
                 changed.add(more);
-            } else if !first_flags.has(OPTIONAL) && self.actions[first].is(RUNNABLE) {
-                self.actions[first].flags.clear(RUNNABLE);
+            } else if !first_flags.has(OPTIONAL) && self.cluster.actions[first].is(RUNNABLE) {
+                self.cluster.actions[first].flags.clear(RUNNABLE);
                 changed.first = true;
             }
         }
@@ -257,30 +265,32 @@ impl Plan {
     /// Relations by which one action that cannot be run, or migrated, blocks the other.
     fn carry_ability(&mut self, pair: Pair, node: Option<NodeIdx>) -> Changed {
         let Pair { first, then, first_flags, at, .. } = pair;
-        let then_rsc = self.actions[then].rsc;
+        let then_rsc = self.cluster.actions[then].rsc;
         let mut changed = Changed::default();
-        if self.actions[then].before[at].how.has(Relation::MIN_RUNNABLE) {
+        if self.cluster.actions[then].before[at].how.has(Relation::MIN_RUNNABLE) {
             changed.add(self.count_runnable(pair, node));
         }
-        if self.actions[then].before[at].how.has(Relation::NESTED_REMOTE_PROBE)
+        if self.cluster.actions[then].before[at].how.has(Relation::NESTED_REMOTE_PROBE)
             && let Some(rsc) = then_rsc
         {
-            let runs = self.actions[first].rsc.is_some_and(|rsc| !self[rsc].running_on.is_empty());
+            let runs = self.cluster.actions[first]
+                .rsc
+                .is_some_and(|rsc| !self.cluster[rsc].running_on.is_empty());
             if !first_flags.has(RUNNABLE) && runs {
-                self.actions[then].before[at].how = Relation::NONE;
+                self.cluster.actions[then].before[at].how = Relation::NONE;
             } else {
                 let how = Relation::UNRUNNABLE_FIRST_BLOCKS;
                 let more = self.update_ordered(rsc, first, then, node, first_flags, RUNNABLE, how);
                 changed.add(more);
             }
         }
-        let how = self.actions[then].before[at].how;
+        let how = self.cluster.actions[then].before[at].how;
         let Some(rsc) = then_rsc else {
             if how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
                 && !first_flags.has(RUNNABLE)
-                && self.actions[then].is(RUNNABLE)
+                && self.cluster.actions[then].is(RUNNABLE)
             {
-                self.actions[then].flags.clear(RUNNABLE);
+                self.cluster.actions[then].flags.clear(RUNNABLE);
                 changed.then = true;
             }
             return changed;
@@ -303,13 +313,13 @@ impl Plan {
 
     fn count_runnable(&mut self, pair: Pair, node: Option<NodeIdx>) -> Changed {
         let Pair { first, then, first_flags, .. } = pair;
-        if let Some(rsc) = self.actions[then].rsc {
+        if let Some(rsc) = self.cluster.actions[then].rsc {
             let how = Relation::MIN_RUNNABLE;
             return self.update_ordered(rsc, first, then, node, first_flags, RUNNABLE, how);
         }
         let mut changed = Changed::default();
         if first_flags.has(RUNNABLE) {
-            let action = &mut self.actions[then];
+            let action = &mut self.cluster.actions[then];
             action.runnable_before += 1;
             if action.runnable_before >= action.required_runnable_before && !action.is(RUNNABLE) {
                 action.flags.set(RUNNABLE);
@@ -321,12 +331,12 @@ impl Plan {
 
     /// Clears a flag and says why, where the reason is another resource.
     fn clear_because(&mut self, action: ActionIdx, flag: ActionFlags, reason: ActionIdx) {
-        if !self.actions[action].is(flag) {
+        if !self.cluster.actions[action].is(flag) {
             return;
         }
-        self.actions[action].flags.clear(flag);
-        let why = &self.actions[reason];
-        if self.actions[action].rsc == why.rsc {
+        self.cluster.actions[action].flags.clear(flag);
+        let why = &self.cluster.actions[reason];
+        if self.cluster.actions[action].rsc == why.rsc {
             return;
         }
         let change = match flag {
@@ -335,14 +345,14 @@ impl Plan {
             _ => "required",
         };
         let text = match why.rsc {
-            Some(rsc) => format!("{change} {} {}", self[rsc].id, why.task),
+            Some(rsc) => format!("{change} {} {}", self.cluster[rsc].id, why.task),
             None => format!("{change} {}", why.task),
         };
-        self.actions[action].because(Some(&text), false);
+        self.cluster.actions[action].because(Some(&text), false);
     }
 
     /// What a relation means for two actions themselves.
-    pub(crate) fn update_own_ordered(
+    pub(super) fn update_own_ordered(
         &mut self,
         first: ActionIdx,
         then: ActionIdx,
@@ -350,16 +360,17 @@ impl Plan {
         filter: ActionFlags,
         how: Relation,
     ) -> Changed {
-        let (first_was, then_was) = (self.actions[first].flags, self.actions[then].flags);
+        let (first_was, then_was) =
+            (self.cluster.actions[first].flags, self.cluster.actions[then].flags);
         if how.has(Relation::ASYMMETRIC) {
             self.update_asymmetric(first, then);
         }
         let need = filter.has(OPTIONAL);
-        let is = |plan: &Self, action: ActionIdx, flags| plan.actions[action].is(flags);
+        let is = |this: &Self, action: ActionIdx, flags| this.cluster.actions[action].is(flags);
         self.update_first(first, then, (flags, need), how);
         if how.has(Relation::FIRST_ELSE_THEN) && need && !is(self, first, RUNNABLE) {
             self.clear_because(then, MIGRATABLE, first);
-            self.actions[then].flags.clear(ActionFlags::PSEUDO);
+            self.cluster.actions[then].flags.clear(ActionFlags::PSEUDO);
         }
         if how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
             && filter.has(RUNNABLE)
@@ -381,13 +392,14 @@ impl Plan {
             self.update_restart(first, then, filter);
         }
         let changed = Changed {
-            first: first_was != self.actions[first].flags,
-            then: then_was != self.actions[then].flags,
+            first: first_was != self.cluster.actions[first].flags,
+            then: then_was != self.cluster.actions[then].flags,
         };
-        let in_other = self.actions[then].rsc.is_some_and(|rsc| self[rsc].parent.is_some());
+        let in_other =
+            self.cluster.actions[then].rsc.is_some_and(|rsc| self.cluster[rsc].parent.is_some());
         if changed.then && in_other {
             self.update_for_orderings(then);
-            return Changed { first: first_was != self.actions[first].flags, then: true };
+            return Changed { first: first_was != self.cluster.actions[first].flags, then: true };
         }
         changed
     }
@@ -401,7 +413,7 @@ impl Plan {
         (flags, need): (ActionFlags, bool),
         how: Relation,
     ) {
-        let is = |plan: &Self, action: ActionIdx, flags| plan.actions[action].is(flags);
+        let is = |this: &Self, action: ActionIdx, flags| this.cluster.actions[action].is(flags);
         if how.has(Relation::THEN_IMPLIES_FIRST) && !is(self, then, OPTIONAL) {
             if need && !flags.has(OPTIONAL) && is(self, first, OPTIONAL) {
                 self.clear_because(first, OPTIONAL, then);
@@ -410,7 +422,9 @@ impl Plan {
                 self.clear_because(first, MIGRATABLE, then);
             }
         }
-        let promoted = self.actions[then].rsc.is_some_and(|rsc| self[rsc].role == Role::Promoted);
+        let promoted = self.cluster.actions[then]
+            .rsc
+            .is_some_and(|rsc| self.cluster[rsc].role == Role::Promoted);
         if how.has(Relation::PROMOTED_THEN_IMPLIES_FIRST)
             && promoted
             && need
@@ -432,18 +446,22 @@ impl Plan {
     }
 
     fn update_asymmetric(&mut self, first: ActionIdx, then: ActionIdx) {
-        let action = &self.actions[then];
-        let Some(rsc) = action.rsc.filter(|_| !self.actions[first].is(RUNNABLE)) else { return };
-        if self.is_already_satisfied(first, then) {
+        let action = &self.cluster.actions[then];
+        let Some(rsc) = action.rsc.filter(|_| !self.cluster.actions[first].is(RUNNABLE)) else {
+            return;
+        };
+        if is_already_satisfied(self.cluster, first, then) {
             return;
         }
         if action.is(OPTIONAL) {
-            let role = self.state(rsc, true);
-            let only_there = action.node.is_some_and(|node| self[rsc].running_on == [node]);
+            let role = self.cluster.state(rsc, true);
+            let only_there = action.node.is_some_and(|node| self.cluster[rsc].running_on == [node]);
             let there = match action.task {
                 Task::Stop => role == Role::Stopped,
                 Task::Start => role >= Role::Started && only_there,
-                Task::Promote => role == Role::Promoted && only_there && self.verdict.is_planned,
+                Task::Promote => {
+                    role == Role::Promoted && only_there && self.cluster.verdict.is_planned
+                }
                 _ => false,
             };
             if there {
@@ -455,25 +473,25 @@ impl Plan {
     }
 
     fn update_restart(&mut self, first: ActionIdx, then: ActionIdx, filter: ActionFlags) {
-        let restarts = filter.has(OPTIONAL) && !self.actions[then].is(OPTIONAL);
-        let rsc = self.actions[then].rsc;
+        let restarts = filter.has(OPTIONAL) && !self.cluster.actions[then].is(OPTIONAL);
+        let rsc = self.cluster.actions[then].rsc;
         let stops = filter.has(RUNNABLE)
-            && !self.actions[then].is(RUNNABLE)
-            && rsc.is_some_and(|rsc| self[rsc].is(RscFlags::MANAGED))
-            && self.actions[first].rsc == rsc;
+            && !self.cluster.actions[then].is(RUNNABLE)
+            && rsc.is_some_and(|rsc| self.cluster[rsc].is(RscFlags::MANAGED))
+            && self.cluster.actions[first].rsc == rsc;
         if !restarts && !stops {
             return;
         }
-        if self.actions[first].is(RUNNABLE) {
+        if self.cluster.actions[first].is(RUNNABLE) {
             self.clear_because(first, OPTIONAL, then);
         }
-        if !self.actions[then].is(OPTIONAL) {
+        if !self.cluster.actions[then].is(OPTIONAL) {
             self.clear_because(first, OPTIONAL, then);
         }
-        if !self.actions[then].is(MIGRATABLE) {
+        if !self.cluster.actions[then].is(MIGRATABLE) {
             self.clear_because(first, MIGRATABLE, then);
         }
-        if !self.actions[first].flags.any(OPTIONAL | RUNNABLE) {
+        if !self.cluster.actions[first].flags.any(OPTIONAL | RUNNABLE) {
             self.clear_because(then, RUNNABLE, first);
         }
     }

@@ -2,7 +2,7 @@
 
 use sched_model::{NodeIdx, Role, RscIdx};
 
-use crate::plan::Plan;
+use super::Plan;
 
 /// Where a constraint, or a rule in it, wants a resource.
 #[derive(Clone, Copy, Debug)]
@@ -38,7 +38,7 @@ impl Plan {
     }
 
     fn location(&self, at: usize) -> Option<ConfiguredLocation<'_>> {
-        let location = &self.locations[at];
+        let location = &self.constraints.locations[at];
         Some(ConfiguredLocation {
             id: self.id_of(location.source?),
             rsc: location.rsc,
@@ -48,7 +48,7 @@ impl Plan {
     }
 
     fn colocation(&self, at: usize) -> Option<ConfiguredColocation<'_>> {
-        let colocation = &self.colocations[at];
+        let colocation = &self.constraints.colocations[at];
         Some(ConfiguredColocation {
             id: self.id_of(colocation.set.or(colocation.source)?),
             dependent: (colocation.dependent, colocation.dependent_role),
@@ -60,21 +60,25 @@ impl Plan {
 
     /// All locations that were configured; the last one read comes first.
     pub fn configured_locations(&self) -> impl Iterator<Item = ConfiguredLocation<'_>> {
-        (0..self.locations.len()).rev().filter_map(|at| self.location(at))
+        (0..self.constraints.locations.len()).rev().filter_map(|at| self.location(at))
     }
 
     /// The locations that were configured for a resource, likewise.
     pub fn locations_of(&self, rsc: RscIdx) -> impl Iterator<Item = ConfiguredLocation<'_>> {
-        self.of[rsc.at()].locations.iter().rev().filter_map(|at| self.location(*at))
+        self.constraints.locations.of(rsc).iter().rev().filter_map(|at| self.location(*at))
     }
 
     /// What a resource was configured to be placed with, the most important first.
     pub fn placed_with(&self, rsc: RscIdx) -> impl Iterator<Item = ConfiguredColocation<'_>> {
-        self.of[rsc.at()].this_with.iter().filter_map(|at| self.colocation(*at))
+        self.constraints
+            .colocations
+            .with_dependent(rsc)
+            .iter()
+            .filter_map(|at| self.colocation(*at))
     }
 
     /// What was configured to be placed with a resource, the most important first.
     pub fn dependents_of(&self, rsc: RscIdx) -> impl Iterator<Item = ConfiguredColocation<'_>> {
-        self.of[rsc.at()].with_this.iter().filter_map(|at| self.colocation(*at))
+        self.constraints.colocations.with_primary(rsc).iter().filter_map(|at| self.colocation(*at))
     }
 }

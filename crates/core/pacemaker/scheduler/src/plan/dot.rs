@@ -4,7 +4,7 @@ use pcmk_types::Task;
 use pcmk_types::key::{notify_key, op_key};
 use sched_model::{ActionFlags, ActionIdx, Relation, RscFlags};
 
-use crate::plan::Plan;
+use super::Plan;
 
 impl Plan {
     /// The graph as a drawing: all actions, or only those that matter; with their numbers

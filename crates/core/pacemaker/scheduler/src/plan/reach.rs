@@ -7,7 +7,8 @@ use pcmk_types::score::INFINITY;
 use sched_model::role::Discovery;
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx};
 
-use crate::plan::{Location, Plan};
+use super::Plan;
+use crate::constraints::Location;
 
 /// The most that the cluster does with a primitive on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +53,8 @@ impl Plan {
     }
 
     fn own_locations(&self, rsc: RscIdx) -> impl Iterator<Item = &Location> {
-        let all = self.of[rsc.at()].locations.iter().map(|at| &self.locations[*at]);
+        let all =
+            self.constraints.locations.of(rsc).iter().map(|at| &self.constraints.locations[*at]);
         all.filter(|location| location.source.is_some())
     }
 

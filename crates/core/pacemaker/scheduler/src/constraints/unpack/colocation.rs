@@ -1,18 +1,18 @@
 //! Colocations.
 
-use std::cmp::Ordering;
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
 use pcmk_types::Task;
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::score::INFINITY;
-use sched_model::report::{self, Once};
-use sched_model::sort::insert_sorted;
-use sched_model::{Kind, Relation, Role, RscFlags, RscIdx};
+use sched_model::report::Once;
+use sched_model::{Relation, Role, RscIdx, report};
 
+use super::ConstraintUnpacker;
 use super::sets::{Named, Set};
-use crate::plan::{Colocation, ColocationIdx, Plan};
+use crate::common::nodes::score_of;
+use crate::constraints::{AddOrderings, Colocation};
 
 const TAGS: &str = "unpack_colocation_tags";
 
@@ -25,7 +25,7 @@ struct Common<'a> {
     source: Option<ha_xml::NodeId>,
 }
 
-impl Plan {
+impl ConstraintUnpacker<'_> {
     pub(super) fn unpack_colocation(&mut self, xml: NodeRef<'_>) {
         let mut roles = vec![xml.attr("rsc-role"), xml.attr("with-rsc-role")];
         roles.extend(
@@ -34,7 +34,7 @@ impl Plan {
         if self.rejects_values(xml, xml.attr("score"), &roles) {
             return;
         }
-        let score = xml.attr("score").map_or(0, |score| self.score_of(score));
+        let score = xml.attr("score").map_or(0, |score| score_of(self.cluster, score));
         let id = xml.attr("id").unwrap_or_default();
         let influence = xml.attr("influence");
         let common = Common { id, score, influence, source: Some(xml.id()) };
@@ -76,7 +76,7 @@ impl Plan {
             let text = format!(
                 "Ignoring constraint '{id}' because two templates or tags cannot be colocated"
             );
-            self.reports.config_error(TAGS, text);
+            self.cluster.reports.config_error(TAGS, text);
             return Named::Nothing;
         }
         let dependent = self.side_as_set(rsc, xml.attr("rsc-role"), false);
@@ -91,7 +91,7 @@ impl Plan {
         const PLACE: &str = "unpack_simple_colocation";
         for name in ["rsc-instance", "with-rsc-instance"] {
             if xml.attr(name).is_some() {
-                self.reports.once(Once::ColocationInstance, PLACE, || {
+                self.cluster.reports.once(Once::ColocationInstance, PLACE, || {
                     format!(
                         "Support for {name} is deprecated and will be removed in a future release"
                     )
@@ -106,7 +106,7 @@ impl Plan {
         let Some(primary) = self.side(xml, PLACE, names, report::Kind::ConfigError) else { return };
         if xml.attr("symmetrical").and_then(parse_boolean) == Some(true) {
             let text = "The colocation constraint 'symmetrical' attribute has been removed";
-            self.reports.config_warning(PLACE, text);
+            self.cluster.reports.config_warning(PLACE, text);
         }
         let made = Colocation {
             attribute: xml.attr("node-attribute").unwrap_or("#uname").into(),
@@ -141,7 +141,7 @@ impl Plan {
     }
 
     fn colocate_set(&mut self, set: &Set, common: Common<'_>) {
-        let score = set.score.as_ref().map_or(common.score, |score| self.score_of(score));
+        let score = set.score.as_ref().map_or(common.score, |score| score_of(self.cluster, score));
         if score == 0 || set.sequential == Some(false) {
             return;
         }
@@ -149,7 +149,7 @@ impl Plan {
         let ordering = set.ordering.as_deref().unwrap_or("group");
         let with_previous = ordering.eq_ignore_ascii_case("group");
         if !with_previous {
-            self.reports.once(Once::SetOrdering, "unpack_colocation_set", || {
+            self.cluster.reports.once(Once::SetOrdering, "unpack_colocation_set", || {
                 format!(
                     "Support for 'ordering' other than 'group' in resource_set (such as {}) is \
                      deprecated and will be removed in a future release",
@@ -164,13 +164,13 @@ impl Plan {
                     "Ignoring {member} and later resources in set {}: No such resource",
                     set.id
                 );
-                self.reports.config_error("unpack_colocation_set", text);
+                self.cluster.reports.config_error("unpack_colocation_set", text);
                 return;
             };
             let influence = self.influences(common.id, rsc, common.influence);
-            let add = |plan: &mut Self, dependent, primary| {
-                let made = plan.configured(dependent, primary, score, common);
-                plan.add_colocation(Colocation {
+            let add = |this: &mut Self, dependent, primary| {
+                let made = this.configured(dependent, primary, score, common);
+                this.add_colocation(Colocation {
                     dependent_role: role,
                     primary_role: role,
                     influence,
@@ -187,7 +187,7 @@ impl Plan {
             } else {
                 // Apart from all that are named before it is named itself. What is known by
                 // its clone's name never is, and is kept apart from all.
-                let own = Arc::clone(&self[rsc].id);
+                let own = Arc::clone(&self.cluster[rsc].id);
                 for other in set.members.iter().take_while(|name| ***name != *own) {
                     if let Some(other) = self.constrained(other) {
                         add(self, rsc, other);
@@ -203,8 +203,8 @@ impl Plan {
             return;
         }
         let in_turn = |set: &Set| set.sequential != Some(false);
-        let known = |plan: &Self, set: &Set| -> Vec<RscIdx> {
-            set.members.iter().filter_map(|member| plan.constrained(member)).collect()
+        let known = |this: &Self, set: &Set| -> Vec<RscIdx> {
+            set.members.iter().filter_map(|member| this.constrained(member)).collect()
         };
         let (mut dependents, mut primaries) = (known(self, set1), known(self, set2));
         // Of a set in turn, the first depends, and the last is what is depended on.
@@ -237,67 +237,22 @@ impl Plan {
                 "Ignoring colocation of set {} with set {} because {end} resource {name} not found",
                 set1.id, set2.id
             );
-            self.reports.config_error("colocate_rsc_sets", text);
+            self.cluster.reports.config_error("colocate_rsc_sets", text);
         }
         found
-    }
-
-    /// A colocation that follows from what a resource is.
-    pub(crate) fn colocate_internally(
-        &mut self,
-        dependent: RscIdx,
-        primary: RscIdx,
-        score: i32,
-        influence: bool,
-    ) {
-        let common = Common { id: "internal", score, influence: None, source: None };
-        let made = self.configured(dependent, primary, score, common);
-        self.add_colocation(Colocation { influence, explicit: false, ..made });
     }
 
     fn add_colocation(&mut self, colocation: Colocation) {
         if colocation.score == 0 {
             return;
         }
-        let index = self.colocations.len();
+
         let Colocation { dependent, primary, dependent_role, primary_role, score, .. } = colocation;
-        self.colocations.push(colocation);
-        let mut list = std::mem::take(&mut self.of[dependent.at()].this_with);
-        self.insert_this_with(&mut list, index);
-        self.of[dependent.at()].this_with = list;
-        let mut list = std::mem::take(&mut self.of[primary.at()].with_this);
-        self.insert_with_this(&mut list, index);
-        self.of[primary.at()].with_this = list;
+        self.constraints.colocations.add(self.cluster, colocation);
         if score <= -INFINITY {
             self.order_apart(dependent, dependent_role, primary, primary_role);
             self.order_apart(primary, primary_role, dependent, dependent_role);
         }
-    }
-
-    /// Puts a colocation in a list by the importance of what it depends on.
-    pub(crate) fn insert_this_with(&self, list: &mut Vec<ColocationIdx>, index: ColocationIdx) {
-        insert_sorted(list, index, &mut |a, b| {
-            self.compare_importance(self.colocations[a].primary, self.colocations[b].primary)
-        });
-    }
-
-    /// Puts a colocation in a list by the importance of the dependent.
-    pub(crate) fn insert_with_this(&self, list: &mut Vec<ColocationIdx>, index: ColocationIdx) {
-        insert_sorted(list, index, &mut |a, b| {
-            self.compare_importance(self.colocations[a].dependent, self.colocations[b].dependent)
-        });
-    }
-
-    fn compare_importance(&self, one: RscIdx, two: RscIdx) -> Ordering {
-        let (one, two) = (&self[one], &self[two]);
-        let promotable = |clone: &sched_model::Resource| {
-            clone.kind() == Kind::Clone && clone.is(RscFlags::PROMOTABLE)
-        };
-        two.priority
-            .cmp(&one.priority)
-            .then_with(|| two.kind().cmp(&one.kind()))
-            .then_with(|| promotable(two).cmp(&promotable(one)))
-            .then_with(|| one.id.cmp(&two.id))
     }
 
     /// What must not be together is stopped before the other is started.
@@ -321,10 +276,10 @@ impl Plan {
     }
 }
 
-impl Plan {
+impl ConstraintUnpacker<'_> {
     /// The role that a colocation is about: running is no limit.
     fn colocation_role(&self, word: Option<&str>) -> Role {
-        match self.role_named(word) {
+        match self.cluster.role_named(word) {
             Role::Started => Role::Unknown,
             role => role,
         }

@@ -10,8 +10,10 @@ use sched_model::role::Discovery;
 use sched_model::rules::{Facts, holds};
 use sched_model::{NodeIdx, Role, RscIdx};
 
+use super::ConstraintUnpacker;
 use super::sets::Named;
-use crate::plan::{Location, Plan};
+use crate::common::nodes::score_of;
+use crate::constraints::Location;
 
 /// What a constraint says of one resource.
 #[derive(Clone, Copy, Default)]
@@ -31,7 +33,7 @@ fn location_role(word: Option<&str>) -> Option<Role> {
     }
 }
 
-impl Plan {
+impl ConstraintUnpacker<'_> {
     pub(super) fn unpack_location(&mut self, xml: NodeRef<'_>) {
         match self.located(xml) {
             Named::Nothing => {}
@@ -80,8 +82,8 @@ impl Plan {
             Some(rest) => (true, rest),
             None => (false, pattern),
         };
-        let names: Vec<&str> = self.top.iter().map(|rsc| &*self[*rsc].id).collect();
-        let captures = match self.patterns {
+        let names: Vec<&str> = self.cluster.top.iter().map(|rsc| &*self.cluster[*rsc].id).collect();
+        let captures = match self.cluster.patterns {
             Some(patterns) => patterns.captures(pattern, &names),
             None => Err(rules::PatternError::NoMatcher),
         };
@@ -93,11 +95,11 @@ impl Plan {
                     "Ignoring constraint '{id}' because rsc-pattern has invalid value \
                      '{pattern}': {why}"
                 );
-                return self.reports.config_error("unpack_simple_location", text);
+                return self.cluster.reports.config_error("unpack_simple_location", text);
             }
         };
-        for (rsc, groups) in self.top.clone().into_iter().zip(captures) {
-            let id = self[rsc].id.clone();
+        for (rsc, groups) in self.cluster.top.clone().into_iter().zip(captures) {
+            let id = self.cluster[rsc].id.clone();
             match groups {
                 Some(groups) if !inverted => {
                     let matched = Match { text: &id, groups: &groups };
@@ -116,9 +118,9 @@ impl Plan {
             if self.rejects_values(xml, Some(score), &[said.role.or_else(|| xml.attr("role"))]) {
                 return;
             }
-            let score = self.score_of(score);
-            let Some(node) = self.node_named(node) else {
-                return self.reports.info("unpack_rsc_location", || {
+            let score = score_of(self.cluster, score);
+            let Some(node) = self.cluster.node_named(node) else {
+                return self.cluster.reports.info("unpack_rsc_location", || {
                     let id = xml.attr("id").unwrap_or_default();
                     format!(
                         "Ignoring location constraint {id} because '{node}' is not a known node"
@@ -129,19 +131,20 @@ impl Plan {
             if let (Some(word), None) = (role, self.location_role(role)) {
                 let id = xml.attr("id").unwrap_or_default();
                 let text = format!("Ignoring role in constraint {id}: Invalid value '{word}'");
-                self.reports.config_error("unpack_rsc_location", text);
+                self.cluster.reports.config_error("unpack_rsc_location", text);
             }
             let location = self.new_location(rsc, discovery, Some(xml.id()));
-            self.locations[location].nodes.push((node, score));
-            self.locations[location].role = location_role(role).unwrap_or(Role::Unknown);
+            self.constraints.locations[location].nodes.push((node, score));
+            self.constraints.locations[location].role =
+                location_role(role).unwrap_or(Role::Unknown);
             return;
         }
         let (mut rules, mut usable) = (0, 0);
-        let most = if self.feature_set.has_schema_4_0() { 1 } else { usize::MAX };
+        let most = if self.cluster.feature_set.has_schema_4_0() { 1 } else { usize::MAX };
         for rule in xml.elements().filter(|n| n.is("rule")).take(most) {
             rules += 1;
             if rules == 2 {
-                self.reports.once(Once::LocationRules, "unpack_rsc_location", || {
+                self.cluster.reports.once(Once::LocationRules, "unpack_rsc_location", || {
                     "Support for multiple rule elements in a location constraint is deprecated and \
                      will be removed in a future release (use a single new rule combining the \
                      previous rules with boolean-op set to 'or' instead)"
@@ -153,13 +156,13 @@ impl Plan {
         if usable == 0 {
             let id = xml.attr("id").unwrap_or_default();
             let text = format!("Ignoring constraint '{id}' because it contains no valid rules");
-            self.reports.config_error("unpack_rsc_location", text);
+            self.cluster.reports.config_error("unpack_rsc_location", text);
         }
     }
 
     /// The role that a location is about, old names told of.
     fn location_role(&self, word: Option<&str>) -> Option<Role> {
-        self.role_named(word);
+        self.cluster.role_named(word);
         location_role(word)
     }
 
@@ -174,19 +177,19 @@ impl Plan {
         let Some(rule) = referenced(rule.document(), rule) else { return false };
         let Some(id) = rule.attr("id") else {
             let text = "Ignoring rule without id in location constraint";
-            self.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(PLACE, text);
             return false;
         };
         let Some(role) = self.location_role(rule.attr("role")) else {
             let word = rule.attr("role").unwrap_or_default();
             let text = format!("Ignoring rule {id}: Invalid role '{word}'");
-            self.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(PLACE, text);
             return false;
         };
-        let is_strict = self.feature_set.ignores_invalid_input();
+        let is_strict = self.cluster.feature_set.ignores_invalid_input();
         if is_strict && let Some(defect) = self.defect_of_rule(rule) {
             let text = format!("Ignoring location constraint rule {id} because {defect}");
-            self.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(PLACE, text);
             return false;
         }
         let combine = rule.attr("boolean-op");
@@ -197,38 +200,38 @@ impl Plan {
                 "Location constraint rule {id} has invalid boolean-op value '{word}', using \
                  default 'and'"
             );
-            self.reports.tolerated_warning(PLACE, text);
+            self.cluster.reports.tolerated_warning(PLACE, text);
         }
         let by_attribute = rule.attr("score").is_none();
         let score = rule.attr("score").or_else(|| rule.attr("score-attribute"));
         if score.is_none() {
             let text = format!("Rule {id}: no score specified (assuming 0)");
-            self.reports.config_warning("get_node_score", text);
+            self.cluster.reports.config_warning("get_node_score", text);
         }
         let score = score.map(|score| {
             let replaced = matched.filter(|_| by_attribute).and_then(|m| m.replace(score));
             replaced.unwrap_or_else(|| score.to_owned())
         });
         let location = self.new_location(rsc, discovery, Some(rule.id()));
-        self.locations[location].role = role;
-        for node in self.node_order.clone() {
-            let params = self.params(rsc, Some(node));
+        self.constraints.locations[location].role = role;
+        for node in self.cluster.node_order.clone() {
+            let params = self.cluster.params(rsc, Some(node));
             let facts = Facts {
-                node: Some(&self[node].attrs),
+                node: Some(&self.cluster[node].attrs),
                 params: Some(&params),
-                meta: Some(&self[rsc].meta),
+                meta: Some(&self.cluster[rsc].meta),
                 matched,
-                ..self.facts()
+                ..self.cluster.facts()
             };
             if !holds(rule, &facts) {
                 continue;
             }
             let score = match &score {
                 None => Some(0),
-                Some(score) if !by_attribute => Some(self.score_of(score)),
+                Some(score) if !by_attribute => Some(score_of(self.cluster, score)),
                 Some(attribute) => self.attribute_score(node, rsc, attribute),
             };
-            self.locations[location].nodes.extend(score.map(|score| (node, score)));
+            self.constraints.locations[location].nodes.extend(score.map(|score| (node, score)));
         }
         true
     }
@@ -243,7 +246,7 @@ impl Plan {
         match rule.attr("score") {
             _ if rule.attr("score-attribute").is_some() => None,
             None => Some("neither score nor score-attribute was specified".into()),
-            Some(word) => parse_score_with(word, &self.options.colours)
+            Some(word) => parse_score_with(word, &self.cluster.options.colours)
                 .is_none()
                 .then(|| format!("'{word}' is not a valid score")),
         }
@@ -252,12 +255,12 @@ impl Plan {
     /// The score in a node attribute. Without a valid one, Pacemaker 3 skips the node, whereas
     /// Pacemaker 2 bans it or uses 0.
     fn attribute_score(&self, node: NodeIdx, rsc: RscIdx, attribute: &str) -> Option<i32> {
-        let target = self[rsc].meta("container-attribute-target");
-        let value = self.node_attr(node, attribute, target, false);
-        if self.feature_set.ignores_invalid_input() {
-            return parse_score_with(value?, &self.options.colours);
+        let target = self.cluster[rsc].meta("container-attribute-target");
+        let value = self.cluster.node_attr(node, attribute, target, false);
+        if self.cluster.feature_set.ignores_invalid_input() {
+            return parse_score_with(value?, &self.cluster.options.colours);
         }
-        Some(value.map_or(-INFINITY, |value| self.score_of(value)))
+        Some(value.map_or(-INFINITY, |value| score_of(self.cluster, value)))
     }
 
     /// Whether a constraint is ignored for an invalid score or role, which is then reported.
@@ -267,22 +270,21 @@ impl Plan {
         score: Option<&str>,
         roles: &[Option<&str>],
     ) -> bool {
-        if !self.feature_set.ignores_invalid_input() {
+        if !self.cluster.feature_set.ignores_invalid_input() {
             return false;
         }
-        let score = score.filter(|word| parse_score_with(word, &self.options.colours).is_none());
-        let role = roles.iter().flatten().find(|word| self.role_named(Some(word)) == Role::Unknown);
+        let score =
+            score.filter(|word| parse_score_with(word, &self.cluster.options.colours).is_none());
+        let role = roles
+            .iter()
+            .flatten()
+            .find(|word| self.cluster.role_named(Some(word)) == Role::Unknown);
         let invalid = score.map(|word| ("score", word)).or(role.map(|word| ("role", *word)));
         let Some((kind, word)) = invalid else { return false };
         let id = constraint.attr("id").unwrap_or_default();
         let text = format!("Ignoring constraint {id} because '{word}' is not a valid {kind}");
-        self.reports.config_error("pcmk__unpack_constraints", text);
+        self.cluster.reports.config_error("pcmk__unpack_constraints", text);
         true
-    }
-
-    /// A score as constraints have them: what is none counts as 0.
-    pub(crate) fn score_of(&self, word: &str) -> i32 {
-        parse_score_with(word, &self.options.colours).unwrap_or(0)
     }
 
     fn new_location(
@@ -294,7 +296,7 @@ impl Plan {
         let discovery = match discovery.map(str::to_ascii_lowercase).as_deref() {
             Some("never") => Discovery::Never,
             Some("exclusive") => {
-                self[rsc].exclusive_discovery = true;
+                self.cluster[rsc].exclusive_discovery = true;
                 Discovery::Exclusive
             }
             None | Some("always") => Discovery::Always,
@@ -302,36 +304,34 @@ impl Plan {
                 let word = discovery.unwrap_or_default();
                 let text =
                     format!("Invalid resource-discovery value {word} in location constraint");
-                self.reports.config_error("pcmk__new_location", text);
+                self.cluster.reports.config_error("pcmk__new_location", text);
                 Discovery::Always
             }
         };
-        let location = self.locations.len();
+
         let (nodes, role) = (Vec::new(), Role::Unknown);
-        self.locations.push(Location { rsc, nodes, role, discovery, source });
-        self.of[rsc.at()].locations.push(location);
-        location
+        self.constraints.locations.add(Location { rsc, nodes, role, discovery, source })
     }
 
     /// Lets node health count for all resources that it matters to.
-    pub(crate) fn apply_node_health(&mut self) {
-        if self.options.health == sched_model::options::Health::None {
+    pub(super) fn apply_node_health(&mut self) {
+        if self.cluster.options.health == sched_model::options::Health::None {
             return;
         }
-        for node in self.node_order.clone() {
-            let health = self.health_sum(node);
+        for node in self.cluster.node_order.clone() {
+            let health = self.cluster.health_sum(node);
             if health == 0 {
                 continue;
             }
-            self.reports.info("pcmk__apply_node_health", || {
-                format!("Overall system health of {} is {health}", self[node].name)
+            self.cluster.reports.info("pcmk__apply_node_health", || {
+                format!("Overall system health of {} is {health}", self.cluster[node].name)
             });
-            for rsc in self.top.clone() {
-                if health < 0 && is_true(self[rsc].meta("allow-unhealthy-nodes")) {
+            for rsc in self.cluster.top.clone() {
+                if health < 0 && is_true(self.cluster[rsc].meta("allow-unhealthy-nodes")) {
                     continue;
                 }
                 let location = self.new_location(rsc, None, None);
-                self.locations[location].nodes.push((node, health));
+                self.constraints.locations[location].nodes.push((node, health));
             }
         }
     }

@@ -8,37 +8,58 @@ mod ticket;
 
 use std::sync::Arc;
 
-use sched_model::rules::applies;
-use sched_model::{RscFlags, RscIdx};
-
 use ha_xml::NodeRef;
 use sched_model::report::Kind;
+use sched_model::rules::applies;
+use sched_model::{Cluster, Relation, RscFlags, RscIdx};
 
-use crate::plan::Plan;
+use super::{AddOrderings, Constraints, End};
 
 const PLACE: &str = "pcmk__unpack_constraints";
 
-impl Plan {
+/// Builds the constraint tables from node health and the `constraints` section.
+///
+/// A ticket constraint takes effect at once: it may ban or block resources and mark nodes as unclean.
+pub(crate) fn unpack_constraints(cluster: &mut Cluster) -> Constraints {
+    let constraints = Constraints::new(cluster.resources.len());
+    let mut unpacker = ConstraintUnpacker { cluster, constraints };
+    unpacker.apply_node_health();
+    unpacker.unpack_section();
+    unpacker.constraints
+}
+
+struct ConstraintUnpacker<'a> {
+    cluster: &'a mut Cluster,
+    constraints: Constraints,
+}
+
+impl AddOrderings for ConstraintUnpacker<'_> {
+    fn add_order(&mut self, first: End, then: End, how: Relation) {
+        self.constraints.orderings.add(self.cluster, first, then, how);
+    }
+}
+
+impl ConstraintUnpacker<'_> {
     /// Reads all constraints.
-    pub(crate) fn unpack_constraints(&mut self) {
-        let document = Arc::clone(&self.document);
+    fn unpack_section(&mut self) {
+        let document = Arc::clone(&self.cluster.document);
         let section = document.root().child("configuration").and_then(|c| c.child("constraints"));
         let constraints = section.into_iter().flat_map(ha_xml::NodeRef::elements);
         for constraint in constraints {
             let Some(id) = constraint.attr("id").filter(|id| !id.is_empty()) else {
                 let text = format!("Ignoring <{}> constraint without id", constraint.name());
-                self.reports.config_error(PLACE, text);
+                self.cluster.reports.config_error(PLACE, text);
                 continue;
             };
-            let facts = self.facts();
+            let facts = self.cluster.facts();
             let lifetime =
-                constraint.child("lifetime").filter(|_| !self.feature_set.has_schema_4_0());
+                constraint.child("lifetime").filter(|_| !self.cluster.feature_set.has_schema_4_0());
             if lifetime.is_some() {
                 let text = format!(
                     "Support for 'lifetime' element (in {id}) is deprecated and will be dropped in \
                      a later release"
                 );
-                self.reports.tolerated_warning(PLACE, text);
+                self.cluster.reports.tolerated_warning(PLACE, text);
             }
             if lifetime.is_some_and(|lifetime| !applies(lifetime, &facts)) {
                 continue;
@@ -50,7 +71,7 @@ impl Plan {
                 "rsc_ticket" => self.unpack_ticket(constraint),
                 other => {
                     let text = format!("Unsupported constraint type: {other}");
-                    self.reports.config_error(PLACE, text);
+                    self.cluster.reports.config_error(PLACE, text);
                 }
             }
         }
@@ -63,20 +84,20 @@ impl Plan {
         let id = constraint.attr("id").unwrap_or_default();
         let text =
             format!("Ignoring constraint '{id}' because '{name}' is not a valid resource or tag");
-        self.reports.config_error(place, text);
+        self.cluster.reports.config_error(place, text);
     }
 
     fn no_such_name(&self, name: &str) {
         const PLACE: &str = "find_constraint_tag";
-        let text = if self.templates.contains_key(name) {
+        let text = if self.cluster.templates.contains_key(name) {
             format!("No resource is derived from template '{name}'")
-        } else if self.tags.contains_key(name) {
+        } else if self.cluster.tags.contains_key(name) {
             format!("No resource is tagged with '{name}'")
         } else {
             let text = format!("No resource, template, or tag named '{name}'");
-            return self.reports.config_warning(PLACE, text);
+            return self.cluster.reports.config_warning(PLACE, text);
         };
-        self.reports.notice(PLACE, text);
+        self.cluster.reports.notice(PLACE, text);
     }
 
     /// The resource on one side of a constraint, or the instance of a clone that old
@@ -92,8 +113,8 @@ impl Plan {
         let complain = |kind: Kind, why: String| {
             let text = format!("Ignoring constraint '{id}' {why}");
             match kind {
-                Kind::ConfigWarning => self.reports.config_warning(place, text),
-                _ => self.reports.config_error(place, text),
+                Kind::ConfigWarning => self.cluster.reports.config_warning(place, text),
+                _ => self.cluster.reports.config_error(place, text),
             }
         };
         let Some(named) = xml.attr(name) else {
@@ -105,12 +126,12 @@ impl Plan {
             return None;
         };
         let Some(number) = xml.attr(instance) else { return Some(rsc) };
-        if self.feature_set.has_schema_4_0() {
+        if self.cluster.feature_set.has_schema_4_0() {
             let text = format!("Ignoring {instance} in constraint '{id}': Pacemaker 3 removed it");
-            self.reports.tolerated_warning(place, text);
+            self.cluster.reports.tolerated_warning(place, text);
             return Some(rsc);
         }
-        if self[rsc].kind() != sched_model::Kind::Clone {
+        if self.cluster[rsc].kind() != sched_model::Kind::Clone {
             let why = format!(
                 "because resource '{named}' is not a clone but instance '{number}' was requested"
             );
@@ -126,26 +147,26 @@ impl Plan {
     }
 
     /// The resource that a constraint names; by an instance's history, its clone.
-    pub(crate) fn constrained(&self, name: &str) -> Option<RscIdx> {
-        let rsc = self.find(name)?;
-        Some(if &*self[rsc].id == name { rsc } else { self.uber_parent(rsc) })
+    fn constrained(&self, name: &str) -> Option<RscIdx> {
+        let rsc = self.cluster.find(name)?;
+        Some(if &*self.cluster[rsc].id == name { rsc } else { self.cluster.uber_parent(rsc) })
     }
 
     /// What a template or a tag stands for.
     fn stands_for(&self, name: &str) -> Option<Vec<Arc<str>>> {
-        let listed = match self.templates.get(name) {
+        let listed = match self.cluster.templates.get(name) {
             Some(made_of) => made_of,
-            None => self.tags.get(name)?,
+            None => self.cluster.tags.get(name)?,
         };
         (!listed.is_empty()).then(|| listed.clone())
     }
 
     /// An instance of a clone by its number, as old constraints name it.
     fn instance(&self, clone: RscIdx, number: &str) -> Option<RscIdx> {
-        let base = &self[clone].def.children.first()?.id;
+        let base = &self.cluster[clone].def.children.first()?.id;
         let name = format!("{base}:{number}");
-        let inside = |rsc: &RscIdx| *rsc == clone || self.is_inside(*rsc, clone);
-        self.find(&name).filter(inside)
+        let inside = |rsc: &RscIdx| *rsc == clone || self.cluster.is_inside(*rsc, clone);
+        self.cluster.find(&name).filter(inside)
     }
 
     /// Whether failures of a resource move what it is colocated with.
@@ -153,8 +174,8 @@ impl Plan {
         let said = word.and_then(pcmk_types::boolean::parse_boolean);
         if word.is_some() && said.is_none() {
             let text = format!("Constraint '{id}' has invalid value for influence (using default)");
-            self.reports.config_error("unpack_influence", text);
+            self.cluster.reports.config_error("unpack_influence", text);
         }
-        said.unwrap_or_else(|| self[rsc].is(RscFlags::CRITICAL))
+        said.unwrap_or_else(|| self.cluster[rsc].is(RscFlags::CRITICAL))
     }
 }

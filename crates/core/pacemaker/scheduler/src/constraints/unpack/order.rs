@@ -6,11 +6,12 @@ use pcmk_types::boolean::{is_true, parse_boolean};
 use pcmk_types::number::int_at_least;
 use pcmk_types::score::parse_score;
 use sansio::mutant;
-use sched_model::report::{self, Once};
-use sched_model::{ActionFlags, ActionIdx, Kind, Relation, RscFlags, RscIdx};
+use sched_model::report::Once;
+use sched_model::{ActionFlags, ActionIdx, Kind, Relation, RscIdx, report};
 
+use super::ConstraintUnpacker;
 use super::sets::{Named, Set};
-use crate::plan::{End, Order, Plan};
+use crate::constraints::{AddOrderings, End};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum OrderKind {
@@ -84,7 +85,7 @@ fn relation(kind: OrderKind, first_task: &Task, symmetry: Symmetry) -> Relation 
     }
 }
 
-impl Plan {
+impl ConstraintUnpacker<'_> {
     pub(super) fn unpack_order(&mut self, xml: NodeRef<'_>) {
         let kind = order_kind(xml.attr("kind"), xml.attr("score"));
         let symmetrical = xml.attr("symmetrical");
@@ -119,7 +120,7 @@ impl Plan {
         const PLACE: &str = "get_ordering_type";
         let id = xml.attr("id").unwrap_or("missing ID");
         match (xml.attr("kind"), xml.attr("score")) {
-            (None, Some(_)) => self.reports.once(Once::OrderScore, PLACE, || {
+            (None, Some(_)) => self.cluster.reports.once(Once::OrderScore, PLACE, || {
                 "Support for 'score' in rsc_order is deprecated and will be removed in a future \
                  release (use 'kind' instead)"
                     .into()
@@ -129,14 +130,14 @@ impl Plan {
                     "Resetting 'kind' for constraint {id} to 'Mandatory' because '{kind}' is not \
                      valid"
                 );
-                self.reports.config_error(PLACE, text);
+                self.cluster.reports.config_error(PLACE, text);
             }
             _ => {}
         }
         let symmetrical = xml.attr("symmetrical").and_then(parse_boolean);
         self.complain_of_symmetry(id, symmetrical, xml.attr("kind") == Some("Serialize"));
         if xml.attr("first-instance").or_else(|| xml.attr("then-instance")).is_some() {
-            self.reports.once(Once::OrderInstance, "get_ordering_resource", || {
+            self.cluster.reports.once(Once::OrderInstance, "get_ordering_resource", || {
                 "Support for first-instance and then-instance is deprecated and will be removed in \
                  a future release."
                     .into()
@@ -149,7 +150,7 @@ impl Plan {
             let text = format!(
                 "Ignoring symmetrical for '{id}' because not valid with kind of 'Serialize'"
             );
-            self.reports.config_warning("get_ordering_symmetry", text);
+            self.cluster.reports.config_warning("get_ordering_symmetry", text);
         }
     }
 
@@ -186,7 +187,7 @@ impl Plan {
         let first_task = &xml.attr("first-action").map_or(Task::Start, Task::from);
         let then_task = &xml.attr("then-action").map_or_else(|| first_task.clone(), Task::from);
         let mut how = relation(kind, first_task, both_ways);
-        let restarts = kind == OrderKind::Optional && self[then].restarts_with_optional;
+        let restarts = kind == OrderKind::Optional && self.cluster[then].restarts_with_optional;
         if restarts {
             how.set(Relation::FIRST_IMPLIES_THEN);
         }
@@ -205,11 +206,11 @@ impl Plan {
         if both_ways == Symmetry::Symmetric && (inverses.0.is_none() || inverses.1.is_none()) {
             for task in [first_task, then_task].into_iter().filter(|task| inverse(task).is_none()) {
                 let text = format!("Unknown action '{task}' specified in order constraint");
-                self.reports.config_warning("invert_action", text);
+                self.cluster.reports.config_warning("invert_action", text);
             }
             let id = xml.attr("id").unwrap_or_default();
             let text = format!("Cannot invert constraint '{id}' (please specify inverse manually)");
-            self.reports.config_warning("inverse_ordering", text);
+            self.cluster.reports.config_warning("inverse_ordering", text);
         }
         if both_ways == Symmetry::Symmetric
             && let (Some(first_task), Some(then_task)) = inverses
@@ -224,15 +225,15 @@ impl Plan {
 
     /// How many instances suffice; 0 for all.
     fn minimum_instances(&self, first: RscIdx, xml: NodeRef<'_>) -> i32 {
-        if self[first].kind() != Kind::Clone {
+        if self.cluster[first].kind() != Kind::Clone {
             return 0;
         }
-        if let Some(minimum) = self[first].meta("clone-min") {
+        if let Some(minimum) = self.cluster[first].meta("clone-min") {
             return int_at_least(Some(minimum), 0);
         }
         let require_all = xml.attr("require-all");
         if require_all.is_some() {
-            self.reports.once(Once::RequireAll, "get_minimum_first_instances", || {
+            self.cluster.reports.once(Once::RequireAll, "get_minimum_first_instances", || {
                 "Support for require-all in ordering constraints is deprecated and will be removed \
                  in a future release (use clone-min clone meta-attribute instead)"
                     .into()
@@ -249,10 +250,10 @@ impl Plan {
         how: Relation,
         minimum: i32,
     ) {
-        let met = self.cluster_pseudo(&format!("clone-one-or-more:{id}").as_str().into());
-        self.actions[met].required_runnable_before = minimum;
-        self.actions[met].flags.set(ActionFlags::MIN_RUNNABLE);
-        for child in self[first.0].children.clone() {
+        let met = self.cluster.cluster_pseudo(&format!("clone-one-or-more:{id}").as_str().into());
+        self.cluster.actions[met].required_runnable_before = minimum;
+        self.cluster.actions[met].flags.set(ActionFlags::MIN_RUNNABLE);
+        for child in self.cluster[first.0].children.clone() {
             self.order_completion(child, first.1, met);
         }
         let then = End::of_task(then.0, then.1.clone());
@@ -270,7 +271,7 @@ impl Plan {
             Task::Promote => Some(Task::Promoted),
             _ => None,
         };
-        match (self[rsc].kind(), done) {
+        match (self.cluster[rsc].kind(), done) {
             (Kind::Primitive, _) | (_, None) => self.order_before(rsc, task.clone(), then, counts),
             (Kind::Group, Some(done)) => self.order_before(rsc, done, then, counts),
             (Kind::Clone | Kind::Bundle, Some(done)) => {
@@ -345,13 +346,14 @@ impl Plan {
         let (Some(task1), Some(task2)) = (task(set1), task(set2)) else { return Some(()) };
         let going_down = matches!(task1, Task::Stop | Task::Demote);
         let how = relation(kind, &task1, direction);
-        let members = |plan: &Self, set: &Set| -> Option<Vec<RscIdx>> {
-            set.members.iter().map(|name| plan.constrained(name)).collect()
+        let members = |this: &Self, set: &Set| -> Option<Vec<RscIdx>> {
+            set.members.iter().map(|name| this.constrained(name)).collect()
         };
         let (mut firsts, mut thens) = (members(self, set1)?, members(self, set2)?);
         if set1.require_all == Some(false) && !going_down {
-            let some = self.cluster_pseudo(&format!("one-or-more:{}", set1.id).as_str().into());
-            self.actions[some].flags.set(ActionFlags::MIN_RUNNABLE);
+            let some =
+                self.cluster.cluster_pseudo(&format!("one-or-more:{}", set1.id).as_str().into());
+            self.cluster.actions[some].flags.set(ActionFlags::MIN_RUNNABLE);
             for first in firsts {
                 self.order_completion(first, &task1, some);
             }
@@ -388,110 +390,10 @@ impl Plan {
     }
 }
 
-impl End {
-    /// The end of an order that is a task of a resource.
-    pub(crate) fn of_task(rsc: RscIdx, task: Task) -> Self {
-        Self { rsc: Some(rsc), action: None, task: Some(task) }
-    }
-
-    /// The end that is an action.
-    pub(crate) fn of(action: ActionIdx) -> Self {
-        Self { action: Some(action), ..Self::default() }
-    }
-}
-
-impl Plan {
-    /// Orders a task of one resource before a task of another.
-    pub(crate) fn order_tasks(
-        &mut self,
-        first: RscIdx,
-        first_task: Task,
-        then: RscIdx,
-        then_task: Task,
-        how: Relation,
-    ) {
-        let (first, then) = (End::of_task(first, first_task), End::of_task(then, then_task));
-        self.add_order(first, then, how);
-    }
-
+impl ConstraintUnpacker<'_> {
     /// Adds the reverse direction of a configured order.
     fn order_reverse(&mut self, first: (RscIdx, Task), then: (RscIdx, Task), how: Relation) {
-        let at = self.orders.len();
-        self.order_tasks(first.0, first.1, then.0, then.1, how);
-        self.orders[at].is_dependency = how.has(Relation::THEN_IMPLIES_FIRST);
-    }
-
-    /// Orders one end before the other.
-    pub(crate) fn add_order(&mut self, first: End, then: End, how: Relation) {
-        let complete = |plan: &Self, mut end: End| {
-            if let Some(action) = end.action {
-                let action = &plan.actions[action];
-                end.rsc = end.rsc.or(action.rsc);
-                end.task = Some(action.task.clone());
-            }
-            end
-        };
-        let order = Order {
-            how,
-            first: complete(self, first),
-            then: complete(self, then),
-            is_dependency: false,
-        };
-        self.orders.push(order.clone());
-        self.order_migrations(&order);
-    }
-
-    /// What holds for starts and stops holds for the migrations that take their place.
-    fn order_migrations(&mut self, order: &Order) {
-        let (Some(first), Some(then)) = (order.first.rsc, order.then.rsc) else { return };
-        if first == then || self.is_inside(first, then) || self.is_inside(then, first) {
-            return;
-        }
-        let first_migrates = self[first].is(RscFlags::MIGRATABLE);
-        let then_migrates = self[then].is(RscFlags::MIGRATABLE);
-        if !first_migrates && !then_migrates {
-            return;
-        }
-        let (Some(first_task), Some(then_task)) = (&order.first.task, &order.then.task) else {
-            return;
-        };
-        let ordered = Relation::ORDERED;
-        let if_not = |migrates: bool| {
-            if migrates { ordered | Relation::IF_FIRST_UNMIGRATABLE } else { ordered }
-        };
-        let to_target = self[then].partial_target.is_some();
-        match (first_task, then_task) {
-            (Task::Start, Task::Start) => {
-                if first_migrates && then_migrates {
-                    self.order_tasks(first, Task::MigrateFrom, then, Task::MigrateTo, ordered);
-                }
-                if then_migrates {
-                    self.order_tasks(
-                        first,
-                        Task::Start,
-                        then,
-                        Task::MigrateTo,
-                        if_not(first_migrates),
-                    );
-                }
-            }
-            (Task::Stop, Task::Stop) if then_migrates => {
-                let how = if_not(first_migrates);
-                self.order_tasks(first, Task::Stop, then, Task::MigrateTo, how);
-                if to_target {
-                    self.order_tasks(first, Task::Stop, then, Task::MigrateFrom, how);
-                }
-            }
-            (Task::Promote, Task::Start) if then_migrates => {
-                self.order_tasks(first, Task::Promote, then, Task::MigrateTo, ordered);
-            }
-            (Task::Demote, Task::Stop) if then_migrates => {
-                self.order_tasks(first, Task::Demote, then, Task::MigrateTo, ordered);
-                if to_target {
-                    self.order_tasks(first, Task::Demote, then, Task::MigrateFrom, ordered);
-                }
-            }
-            _ => {}
-        }
+        let (first, then) = (End::of_task(first.0, first.1), End::of_task(then.0, then.1));
+        self.constraints.orderings.add_inverse(self.cluster, first, then, how);
     }
 }

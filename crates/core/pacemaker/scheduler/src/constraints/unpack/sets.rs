@@ -5,7 +5,7 @@ use pcmk_types::boolean::parse_boolean;
 use sched_model::RscIdx;
 use sched_model::attributes::referenced;
 
-use crate::plan::Plan;
+use super::ConstraintUnpacker;
 
 /// How many resources a set may have; tags of tags could make any number.
 const MEMBERS: usize = 100_000;
@@ -56,7 +56,7 @@ fn read(node: NodeRef<'_>) -> Set {
     }
 }
 
-impl Plan {
+impl ConstraintUnpacker<'_> {
     /// The sets of a constraint, tags and templates in them spelled out; nothing where it
     /// has none, or one that points nowhere.
     pub(super) fn read_sets(&self, constraint: NodeRef<'_>) -> Option<Vec<Set>> {
@@ -73,11 +73,12 @@ impl Plan {
                     set.name(),
                     set.attr("id-ref").unwrap_or_default()
                 );
-                self.reports.config_error("expand_idref", text);
+                self.cluster.reports.config_error("expand_idref", text);
                 return None;
             };
             if meant.attr("id").is_none_or(str::is_empty) {
-                self.reports
+                self.cluster
+                    .reports
                     .config_error("unpack_constraint_set", "Ignoring resource_set without id");
             }
             read_all.push(read(meant));
@@ -101,7 +102,7 @@ impl Plan {
                     "Ignoring resource sets for constraint '{id}' because '{name}' is not a valid \
                      resource or tag"
                 );
-                self.reports.config_error("pcmk__expand_tags_in_sets", text);
+                self.cluster.reports.config_error("pcmk__expand_tags_in_sets", text);
             }
         }
         Some(sets)
@@ -140,7 +141,7 @@ impl Plan {
         let found = self.constrained(name);
         if found.is_none() {
             let text = format!("{}: No resource found for {name}", set.id);
-            self.reports.config_error(place, text);
+            self.cluster.reports.config_error(place, text);
         }
         found
     }

@@ -1,0 +1,145 @@
+//! Decides which actions, and which of their inputs, belong in the transition graph.
+//!
+//! The ordering phase uses the same rules to predict what the graph will contain.
+
+use pcmk_types::Task;
+use sansio::mutant;
+use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, Relation, RscFlags};
+
+/// Relations that only order or show actions, and change none.
+const NO_CHANGE: Relation = Relation::ORDERED
+    .with(Relation::THEN_IMPLIES_FIRST_GRAPHED)
+    .with(Relation::FIRST_IMPLIES_THEN_GRAPHED);
+
+/// [SCHED-29] A `Serialize` order keeps two actions from overlapping. It requires neither.
+fn is_only_serialized(how: Relation, first_task: &Task) -> bool {
+    how.without(NO_CHANGE) == Relation::SERIALIZE
+        && !mutant::active("SCHED-29/remove")
+        && !(mutant::active("SCHED-29/weaken") && *first_task == Task::Start)
+}
+
+pub(crate) fn belongs_in_graph(cluster: &Cluster, at: ActionIdx) -> bool {
+    let action = &cluster.actions[at];
+    let optional = action.is(ActionFlags::OPTIONAL) && !action.is(ActionFlags::ALWAYS_IN_GRAPH);
+    if !action.is(ActionFlags::RUNNABLE) || optional {
+        return false;
+    }
+    let unmanaged = action.rsc.is_some_and(|rsc| !cluster[rsc].is(RscFlags::MANAGED));
+    let once = action.meta("interval").is_none_or(|interval| interval == "0");
+    if unmanaged && action.task != Task::Monitor && once {
+        return false;
+    }
+    let of_cluster =
+        [Task::Stonith, Task::DoShutdown].iter().any(|name| action.task.eq_ignore_case(name));
+    if action.is(ActionFlags::PSEUDO) || of_cluster {
+        return true;
+    }
+    let Some(node) = action.node else { return false };
+    action.is(ActionFlags::ON_DC)
+        || (cluster.is_guest(node) && !cluster[node].remote_requires_reset)
+        || (cluster[node].online && !cluster[node].unclean)
+}
+
+pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, at: ActionIdx, input: usize) -> bool {
+    let action = &cluster.actions[at];
+    let related = action.before[input];
+    if related.in_graph {
+        return true;
+    }
+    let other = &cluster.actions[related.action];
+    let how = related.how;
+    let runnable = other.is(ActionFlags::RUNNABLE);
+    let migratable = other.is(ActionFlags::MIGRATABLE);
+    let stops = other.key.ends_with("_stop_0");
+    let blocks = !how.without(NO_CHANGE).is_none() && !is_only_serialized(how, &other.task);
+    let dead = !runnable
+        && (!blocks || how.any(Relation::MIN_RUNNABLE | Relation::UNMIGRATABLE_THEN_BLOCKS));
+    let replaced = migratable
+        && (how.has(Relation::IF_FIRST_UNMIGRATABLE) || (how == Relation::ORDERED && stops));
+    if how.is_none() || dead || replaced || is_abandoned_migration(cluster, at, related.action) {
+        return false;
+    }
+    let same = |one: Option<_>, two: Option<_>| one.is_some() && one == two;
+    let optional = other.is(ActionFlags::OPTIONAL);
+    if how == Relation::IF_ON_SAME_NODE_OR_TARGET {
+        let migrates = action.task == Task::MigrateTo;
+        let keep = match action.rsc {
+            Some(rsc) if migrates => same(other.node, cluster[rsc].assigned_node()),
+            _ => same(other.node, action.node) && !optional,
+        };
+        return keep_input(cluster, at, input, keep);
+    }
+    if how == Relation::IF_REQUIRED_ON_SAME_NODE {
+        let apart = other.node.is_some() && action.node.is_some() && other.node != action.node;
+        return keep_input(cluster, at, input, !apart && !optional);
+    }
+    let failed = other.rsc.filter(|rsc| {
+        action.rsc != Some(*rsc)
+            && cluster[*rsc].is(RscFlags::FAILED)
+            && !cluster[*rsc].is(RscFlags::MANAGED)
+    });
+    let of_clone = action.rsc.is_some_and(|rsc| cluster[rsc].kind() == Kind::Clone);
+    if failed.is_some() && stops && of_clone {
+        return false;
+    }
+    let shown = ActionFlags::ALWAYS_IN_GRAPH | ActionFlags::ADDED_TO_GRAPH;
+    !optional || other.flags.any(shown) || belongs_in_graph(cluster, related.action)
+}
+
+fn keep_input(cluster: &mut Cluster, at: ActionIdx, input: usize, keep: bool) -> bool {
+    if !keep {
+        cluster.actions[at].before[input].how = Relation::NONE;
+    }
+    keep
+}
+
+/// [SCHED-24] Whether a connection's action follows a migration that has become a stop and a
+/// start. The action follows that stop too.
+fn is_abandoned_migration(cluster: &Cluster, then: ActionIdx, first: ActionIdx) -> bool {
+    let (then, first) = (&cluster.actions[then], &cluster.actions[first]);
+    let is_kept = mutant::active("SCHED-24/remove")
+        || then.task == Task::Stop && mutant::active("SCHED-24/weaken");
+    !first.is(ActionFlags::RUNNABLE)
+        && first.task == Task::MigrateTo
+        && then
+            .rsc
+            .is_some_and(|rsc| first.rsc != Some(rsc) && cluster[rsc].def.is_remote_connection())
+        && !is_kept
+}
+
+/// Whether an action comes round to itself through one of its inputs.
+pub(crate) fn has_loop(
+    cluster: &mut Cluster,
+    begin: ActionIdx,
+    at: ActionIdx,
+    input: usize,
+) -> bool {
+    leads_back(cluster, begin, at, input, &mut std::collections::BTreeSet::new())
+}
+
+/// `searched` keeps the search linear where many paths lead to one action.
+fn leads_back(
+    cluster: &mut Cluster,
+    begin: ActionIdx,
+    at: ActionIdx,
+    input: usize,
+    searched: &mut std::collections::BTreeSet<ActionIdx>,
+) -> bool {
+    let other = cluster.actions[at].before[input].action;
+    if cluster.actions[other].is(ActionFlags::DETECT_LOOP)
+        || !input_belongs_in_graph(cluster, at, input)
+    {
+        return false;
+    }
+    if other == begin {
+        return true;
+    }
+    if !searched.insert(other) {
+        return false;
+    }
+    cluster.actions[other].flags.set(ActionFlags::DETECT_LOOP);
+    let inputs = cluster.actions[other].before.len();
+    let found = (0..inputs).rev().any(|input| leads_back(cluster, begin, other, input, searched));
+    cluster.actions[other].flags.clear(ActionFlags::DETECT_LOOP);
+    found
+}

@@ -1,0 +1,39 @@
+//! Queries on remote nodes and their connections.
+
+use pcmk_types::Task;
+use sansio::mutant;
+use sched_model::{ActionIdx, Cluster, NodeIdx, RscFlags, RscIdx};
+
+use super::graph_filter::belongs_in_graph;
+
+/// Whether a remote node has no usable connection, and will not get one in this transition.
+pub(crate) fn stays_disconnected(cluster: &Cluster, node: NodeIdx) -> bool {
+    cluster[node].connection.is_some_and(|connection| {
+        is_known_to_be_down(cluster, connection)
+            && due_action(cluster, connection, &Task::Start).is_none()
+    })
+}
+
+/// Upstream sends notifications even through a connection that is not usable.
+pub(crate) fn is_known_to_be_down(cluster: &Cluster, connection: RscIdx) -> bool {
+    let host = cluster.current_node(connection);
+    let has_host = host.is_some_and(|host| cluster[host].online && !cluster[host].unclean);
+    cluster.verdict.is_planned
+        && (!has_host || cluster[connection].is(RscFlags::FAILED))
+        && !mutant::active("SCHED-42/remove")
+}
+
+pub(crate) fn due_action(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
+    cluster.latest_action(rsc, task, None).filter(|at| belongs_in_graph(cluster, *at))
+}
+
+/// [PLAN-2] Whether a resource need not wait for the connection or the fencing of a remote node.
+pub(crate) fn is_out_of_reach(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bool {
+    let Some(banned) = cluster.verdict.banned.get(&*cluster[node].name) else { return false };
+    let resource = &cluster[rsc];
+    if resource.children.is_empty() {
+        let is_here = resource.running_on.contains(&node) || resource.is_remote_node;
+        return banned.contains(&*resource.def.id) && !is_here;
+    }
+    resource.children.iter().all(|child| is_out_of_reach(cluster, *child, node))
+}

@@ -1,0 +1,57 @@
+//! `shutdown-lock`: the resources of a node that shuts down cleanly stay stopped until it rejoins.
+
+use pcmk_types::number::integer;
+use pcmk_types::score::INFINITY;
+use sched_model::{Cluster, Kind, RscFlags, RscIdx};
+
+use crate::causes;
+use crate::detail_log::log_shutdown_lock;
+
+/// Locks what a node that is shut down has been running to it.
+pub(super) fn lock_for_shutdown(cluster: &mut Cluster, rsc: RscIdx) {
+    match cluster[rsc].kind() {
+        Kind::Primitive => lock_primitive(cluster, rsc),
+        Kind::Group => lock_group(cluster, rsc),
+        Kind::Clone | Kind::Bundle => {}
+    }
+}
+
+fn lock_group(cluster: &mut Cluster, rsc: RscIdx) {
+    for member in cluster[rsc].children.clone() {
+        lock_for_shutdown(cluster, member);
+    }
+}
+
+fn lock_primitive(cluster: &mut Cluster, rsc: RscIdx) {
+    if cluster[rsc].is(RscFlags::FENCE_DEVICE) || cluster[rsc].is_remote_node {
+        return;
+    }
+    if let Some(lock) = cluster[rsc].lock_node {
+        if !cluster[rsc].running_on.is_empty() {
+            // It was started elsewhere: the lock is over.
+            cluster.clear_history(rsc, lock);
+            cluster[rsc].lock_node = None;
+            cluster[rsc].lock_time = 0;
+        }
+    } else if let [node] = cluster[rsc].running_on[..]
+        && cluster[node].shutdown
+        && !cluster[node].unclean
+    {
+        cluster[rsc].lock_node = Some(node);
+        let since = cluster.own_attr(node, "shutdown").and_then(integer);
+        cluster[rsc].lock_time = since.filter(|since| *since != 0).unwrap_or(cluster.now);
+    }
+    let Some(lock) = cluster[rsc].lock_node else { return };
+    log_shutdown_lock(cluster, rsc, lock);
+    let limit = cluster.options.shutdown_lock_limit;
+    if limit > 0 {
+        let until = cluster[rsc].lock_time.saturating_add(limit).saturating_add(1);
+        cluster.recheck_at(until);
+    }
+    for node in cluster.node_order.clone() {
+        if node != lock {
+            cluster.because(|cluster| causes::lock(cluster, rsc, lock));
+            cluster.add_score(rsc, node, -INFINITY);
+        }
+    }
+}

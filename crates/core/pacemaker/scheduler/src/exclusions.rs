@@ -1,0 +1,106 @@
+//! Restrictions that an earlier plan for the same input imposes on the next one.
+//!
+//! `revision` and `settling` find the restrictions, and the phases apply them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use pcmk_types::score::INFINITY;
+use sched_model::reasons::Cause;
+use sched_model::role::MultiplyActive;
+use sched_model::{ActionFlags, Cluster, NodeIdx, Role, RscFlags, RscIdx};
+
+use crate::common::resources::primitives;
+
+/// A top-level resource, and the role that an order requires of it.
+pub(crate) type Prerequisite = (RscIdx, Role);
+
+/// An instance or a primitive, the node that it was assigned to, and what it lacks there.
+pub(crate) type Blocked = (RscIdx, NodeIdx, Prerequisite);
+
+/// What an earlier plan for the same input has shown to be impossible.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Forbidden {
+    /// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
+    pub(crate) blocked: BTreeMap<(Arc<str>, NodeIdx), Prerequisite>,
+    /// The top-level resources that had kept their own prerequisites from running.
+    pub(crate) deferred: BTreeSet<RscIdx>,
+    /// The primitives whose interrupted migration cannot continue.
+    pub(crate) unmigratable: BTreeSet<RscIdx>,
+    /// The only nodes for the primitives that the next transition would move again (SCHED-52).
+    pub(crate) pins: Layout,
+    /// The primitives with `multiple-active=stop_unexpected` that an order restarts.
+    pub(crate) restarted: BTreeSet<RscIdx>,
+    /// By key and node, the starts and promotions that the graph has left out, with the reason.
+    pub(crate) unreachable: BTreeMap<(Arc<str>, Option<NodeIdx>), Option<String>>,
+}
+
+/// The nodes of each primitive. The instances of an anonymous clone share one entry.
+pub(crate) type Layout = BTreeMap<Arc<str>, Vec<NodeIdx>>;
+
+pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Forbidden) {
+    for rsc in &exclusions.unmigratable {
+        cluster[*rsc].flags.clear(RscFlags::MIGRATABLE);
+    }
+    for rsc in &exclusions.restarted {
+        cluster[*rsc].multiply_active = MultiplyActive::Restart;
+    }
+    apply_pins(cluster, &exclusions.pins);
+
+    if exclusions.blocked.is_empty() {
+        return;
+    }
+    for rsc in primitives(cluster) {
+        for node in cluster.node_order.clone() {
+            let key = (Arc::clone(&cluster[rsc].def.id), node);
+            let Some(&(first, _)) = exclusions.blocked.get(&key) else { continue };
+            cluster.because(|cluster| {
+                let id = &cluster[first].id;
+                let text = format!("it is ordered after {id}, which lacks the required role");
+                Cause::new("order", text).of(cluster, first).depending_on(Some(first))
+            });
+            cluster.add_score(rsc, node, -INFINITY);
+        }
+    }
+}
+
+/// Ties each of these primitives to its nodes.
+fn apply_pins(cluster: &mut Cluster, pins: &Layout) {
+    for rsc in if pins.is_empty() { Vec::new() } else { primitives(cluster) } {
+        let Some(nodes) = pins.get(layout_id(cluster, rsc)) else { continue };
+        cluster.because(|cluster| {
+            Cause::new(
+                "settling",
+                "any other placement would be changed again by the next transition",
+            )
+            .of(cluster, rsc)
+        });
+        // An instance's score also counts for its promotion.
+        let preference =
+            if cluster[cluster.uber_parent(rsc)].is(RscFlags::PROMOTABLE) { 0 } else { INFINITY };
+        for node in cluster.node_order.clone() {
+            cluster.add_score(
+                rsc,
+                node,
+                if nodes.contains(&node) { preference } else { -INFINITY },
+            );
+        }
+    }
+}
+
+pub(crate) fn layout_id(cluster: &Cluster, rsc: RscIdx) -> &Arc<str> {
+    let is_anonymous = cluster.is_anonymous_clone(cluster.uber_parent(rsc));
+    if is_anonymous { &cluster[rsc].def.id } else { &cluster[rsc].id }
+}
+
+/// Blocks these actions before the orders are evaluated, so that no instance is notified of
+/// them, and no monitor waits for that notification.
+pub(crate) fn block_unreachable(cluster: &mut Cluster, exclusions: &Forbidden) {
+    for at in cluster.actions.latest_first().filter(|_| !exclusions.unreachable.is_empty()) {
+        let action = &mut cluster.actions[at];
+        if let Some(reason) = exclusions.unreachable.get(&(Arc::clone(&action.key), action.node)) {
+            action.flags.clear(ActionFlags::RUNNABLE);
+            action.because(reason.as_deref(), false);
+        }
+    }
+}

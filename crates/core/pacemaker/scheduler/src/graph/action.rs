@@ -1,0 +1,124 @@
+//! Converts an action of the cluster model into an action of the transition graph.
+
+use std::sync::Arc;
+
+use pcmk_types::Task;
+use sched_model::{ActionFlags, ActionIdx, NodeIdx};
+use transition::{Action, Header, Place};
+
+use super::{Face, GraphBuilder};
+use crate::common::remote::is_known_to_be_down;
+
+impl GraphBuilder<'_> {
+    pub(super) fn graph_action(&mut self, at: ActionIdx, face: Face) -> Action {
+        let header = self.header(at, face);
+        let (attributes, parameters) = self.graph_attributes(at);
+        let action = &self.cluster.actions[at];
+        let pseudo = action.is(ActionFlags::PSEUDO);
+        let told = header.kind == transition::Kind::Pseudo && action.task == Task::MaintenanceNodes;
+        Action {
+            shutdown_lock: action
+                .rsc
+                .filter(|_| !pseudo && self.locks_to_node(at))
+                .map(|rsc| self.cluster[rsc].lock_time),
+            resource: action.rsc.filter(|_| !pseudo).map(|rsc| self.graph_resource(rsc)),
+            attributes,
+            parameters,
+            downed: self.downed(at),
+            maintenance: told.then(|| self.maintenance_changes()),
+            header,
+        }
+    }
+
+    pub(super) fn header(&self, at: ActionIdx, face: Face) -> Header {
+        let action = &self.cluster.actions[at];
+        let (mut key, mut internal_key) = (Arc::clone(&action.key), None);
+        if let Some(name) = action.rsc.and_then(|rsc| self.cluster[rsc].history_name.as_deref()) {
+            internal_key = Some(std::mem::replace(&mut key, self.shown_key(at, name).into()));
+        }
+        Header {
+            kind: face.kind,
+            mode: (action.task == Task::LrmDelete).then(|| "cib".into()),
+            id: at.number(),
+            operation: action.task.clone(),
+            key,
+            internal_key,
+            node: face.node.map(|node| Place {
+                name: Arc::clone(&self.cluster[node].name),
+                uuid: Arc::clone(&self.cluster[node].id),
+            }),
+            router: face.router.map(|router| Arc::clone(&self.cluster[router].name)),
+        }
+    }
+
+    /// The key of an action with the name that the history has for its resource.
+    fn shown_key(&self, at: ActionIdx, name: &str) -> String {
+        let action = &self.cluster.actions[at];
+        if action.task == Task::Notify {
+            let kind = action.meta("notify_type").unwrap_or_default();
+            return pcmk_types::key::notify_key(name, kind, &action.notify_operation());
+        }
+        let task = action.cancel_task.as_ref().unwrap_or(&action.task);
+        pcmk_types::key::op_key(name, task, action.interval_ms())
+    }
+
+    /// How an action is written now. Its node is remembered: the action is told it also if
+    /// it has none in the end.
+    pub(super) fn face(&mut self, at: ActionIdx) -> Face {
+        let node = self.graph_node(at);
+        let action = &mut self.cluster.actions[at];
+        action.graph_node = node.or(action.graph_node);
+        let router = node.and_then(|_| self.router_of(at));
+        Face { kind: self.graph_kind(at), node, router }
+    }
+
+    fn graph_kind(&self, at: ActionIdx) -> transition::Kind {
+        let action = &self.cluster.actions[at];
+        let pseudo = action.is(ActionFlags::PSEUDO);
+        match action.task {
+            Task::Stonith if pseudo => transition::Kind::Pseudo,
+            Task::Stonith | Task::DoShutdown | Task::ClearFailcount | Task::LrmDelete => {
+                transition::Kind::Cluster
+            }
+            _ if pseudo => transition::Kind::Pseudo,
+            _ => transition::Kind::Resource,
+        }
+    }
+
+    /// The node that is written, if it is.
+    pub(super) fn graph_node(&self, at: ActionIdx) -> Option<NodeIdx> {
+        let action = &self.cluster.actions[at];
+        let pseudo = self.graph_kind(at) == transition::Kind::Pseudo;
+        action.node.filter(|_| !pseudo || action.task == Task::Stonith)
+    }
+
+    /// The cluster node whose connection an action on a remote node goes through.
+    fn router_of(&self, action: ActionIdx) -> Option<NodeIdx> {
+        let action = &self.cluster.actions[action];
+        let node = action.node.filter(|node| self.cluster[*node].is_remote())?;
+        if action.task == Task::Stonith {
+            return None;
+        }
+        let connection = self.cluster[node].connection?;
+        let began = self.cluster.current_node(connection);
+        let ended = self.cluster[connection].assigned_node();
+        let (Some(began), Some(ended)) = (began, ended) else { return began.or(ended) };
+        let migrating = self.cluster[connection].container.is_none()
+            && self.cluster[connection].partial_target.is_some();
+        let task = match action.task {
+            Task::Notify if is_known_to_be_down(self.cluster, connection) => return Some(ended),
+            Task::Notify => action.notify_operation(),
+            _ => action.task.clone(),
+        };
+        let before = [Task::Cancel, Task::Stop, Task::Demote, Task::MigrateFrom, Task::MigrateTo];
+        let on_old = before.iter().any(|name| task.eq_ignore_case(name));
+        if began == ended || (on_old && !migrating) { Some(began) } else { Some(ended) }
+    }
+
+    fn locks_to_node(&self, at: ActionIdx) -> bool {
+        let action = &self.cluster.actions[at];
+        let (Some(rsc), Some(node)) = (action.rsc, action.node) else { return false };
+        self.cluster[rsc].lock_node == Some(node)
+            && (!self.cluster[node].shutdown || action.task == Task::Stop)
+    }
+}

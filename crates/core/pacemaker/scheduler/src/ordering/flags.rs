@@ -1,0 +1,129 @@
+//! Derives the flags of a pseudo-action of a group, clone or bundle from the actions of its members.
+
+use pcmk_types::Task;
+use pcmk_types::key::split_op_key;
+use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, RscIdx};
+
+use super::members::MemberTallies;
+use crate::common::resources::{atomic_task, instances_of};
+
+/// What is true of a group's or clone's action if it is of all in it.
+const ALL: ActionFlags =
+    ActionFlags::OPTIONAL.with(ActionFlags::RUNNABLE).with(ActionFlags::PSEUDO);
+
+/// The flags of an action, summed up where its resource is made of others.
+pub(crate) fn action_flags(
+    cluster: &mut Cluster,
+    tallies: &mut MemberTallies,
+    rsc: RscIdx,
+    action: ActionIdx,
+    node: Option<NodeIdx>,
+) -> ActionFlags {
+    match cluster[rsc].kind() {
+        Kind::Primitive => cluster.actions[action].flags,
+        Kind::Group => group_action_flags(cluster, tallies, rsc, action, node),
+        Kind::Clone => {
+            let instances = cluster[rsc].children.clone();
+            collective_action_flags(cluster, tallies, action, &instances, node)
+        }
+        Kind::Bundle => bundle_action_flags(cluster, tallies, rsc, action, node),
+    }
+}
+
+fn group_action_flags(
+    cluster: &mut Cluster,
+    tallies: &mut MemberTallies,
+    rsc: RscIdx,
+    action: ActionIdx,
+    node: Option<NodeIdx>,
+) -> ActionFlags {
+    let (mut flags, members) = (ALL, tallies.member_tally(cluster, rsc, action, node));
+    let task = atomic_task(&cluster.actions[action].task, true);
+    if members.required > 0 {
+        flags.clear(ActionFlags::OPTIONAL);
+        cluster.actions.set_flag(action, ActionFlags::OPTIONAL, false);
+    }
+    if members.unrunnable > 0 && task != cluster.actions[action].task {
+        flags.clear(ActionFlags::RUNNABLE);
+        cluster.actions.set_flag(action, ActionFlags::RUNNABLE, false);
+    }
+    if members.is_incomplete {
+        flags.clear(ActionFlags::RUNNABLE);
+    }
+    flags
+}
+
+fn bundle_action_flags(
+    cluster: &mut Cluster,
+    tallies: &mut MemberTallies,
+    rsc: RscIdx,
+    action: ActionIdx,
+    node: Option<NodeIdx>,
+) -> ActionFlags {
+    if let Some(inner) = cluster.bundled_resource(rsc) {
+        let task = atomic_task(&cluster.actions[action].task, false);
+        let of_inner = [
+            Task::NoAction,
+            Task::Notify,
+            Task::Notified,
+            Task::Promote,
+            Task::Promoted,
+            Task::Demote,
+            Task::Demoted,
+        ];
+        if of_inner.contains(&task) {
+            let instances = cluster[inner].children.clone();
+            return collective_action_flags(cluster, tallies, action, &instances, node);
+        }
+    }
+    let containers = instances_of(cluster, rsc);
+    collective_action_flags(cluster, tallies, action, &containers, node)
+}
+
+fn collective_action_flags(
+    cluster: &mut Cluster,
+    tallies: &mut MemberTallies,
+    action: ActionIdx,
+    instances: &[RscIdx],
+    node: Option<NodeIdx>,
+) -> ActionFlags {
+    let mut any_runnable = false;
+    let task = task_of_instance(cluster, action);
+    let mut flags = ALL;
+    for instance in instances.iter().copied() {
+        let primitive = cluster[instance].kind() == Kind::Primitive;
+        let on = node.filter(|_| primitive);
+        let Some(found) = cluster.latest_action(instance, &task, on) else { continue };
+        let of_instance = action_flags(cluster, tallies, instance, found, node);
+        if flags.has(ActionFlags::OPTIONAL) && !of_instance.has(ActionFlags::OPTIONAL) {
+            flags.clear(ActionFlags::OPTIONAL);
+            cluster.actions.set_flag(action, ActionFlags::OPTIONAL, false);
+        }
+        any_runnable |= of_instance.has(ActionFlags::RUNNABLE);
+    }
+    if !any_runnable {
+        flags.clear(ActionFlags::RUNNABLE);
+        if node.is_none() {
+            cluster.actions.set_flag(action, ActionFlags::RUNNABLE, false);
+        }
+    }
+    flags
+}
+
+/// The task of an instance that an action of the whole is about.
+pub(super) fn task_of_instance(cluster: &Cluster, action: ActionIdx) -> Task {
+    let action = &cluster.actions[action];
+    let Some(rsc) = action.rsc else { return Task::NoAction };
+    let first = cluster[rsc].children.first();
+    let primitive = first.is_some_and(|first| cluster[*first].kind() == Kind::Primitive);
+    let notifies =
+        [Task::Notify, Task::Notified].iter().any(|name| action.task.eq_ignore_case(name));
+    if !notifies {
+        return atomic_task(&action.task, primitive);
+    }
+    let about = split_op_key(&action.key).and_then(|(_, task, _)| {
+        let at = task.find("_notify_")?;
+        Some(&task[at + "_notify_".len()..])
+    });
+    about.map_or(Task::NoAction, |about| atomic_task(&about.into(), primitive))
+}

@@ -1,0 +1,97 @@
+//! One run of the scheduler. The crate documentation describes the phases.
+
+use sched_model::Cluster;
+use sched_model::reasons::Cause;
+use transition::Graph;
+
+use crate::actions::config_changes::{
+    check_config_changes, clear_removed_failures, run_deferred_checks,
+};
+use crate::actions::fencing::schedule_fencing_and_shutdowns;
+use crate::actions::probes::schedule_probes;
+use crate::actions::remote::order_remote_connections;
+use crate::actions::{ResourceActions, schedule_resource_actions};
+use crate::assignment::assign_resources;
+use crate::changes::resource_changes;
+use crate::constraints::implicit::add_implicit_constraints;
+use crate::constraints::unpack::unpack_constraints;
+use crate::criteria::apply_node_criteria;
+use crate::detail_log::log_unchanged;
+use crate::exclusions::{Forbidden, apply_exclusions, block_unreachable};
+use crate::graph::create_graph;
+use crate::ordering::members::MemberTallies;
+use crate::ordering::{OrderingOutcome, apply_orderings};
+use crate::plan::{Diagnostics, Plan};
+use crate::score_log::{ScoreLog, Telling};
+
+/// Runs all phases. Actions are numbered as they are created, so the order of the steps is part of
+/// the result (SCHED-3).
+pub(crate) fn run(mut model: Cluster, telling: Telling, exclusions: &Forbidden) -> Plan {
+    let cluster = &mut model;
+    discard_unpack_messages(cluster);
+    record_default_scores(cluster);
+
+    // Constraints and scores.
+    let mut constraints = unpack_constraints(cluster);
+    apply_node_criteria(cluster, &mut constraints.locations);
+    add_implicit_constraints(cluster, &mut constraints.colocations, &mut constraints.orderings);
+    check_config_changes(cluster, &mut constraints.orderings);
+    apply_exclusions(cluster, exclusions);
+
+    // Assignment.
+    let mut score_log = ScoreLog::new(telling);
+    assign_resources(cluster, &mut constraints, &exclusions.deferred, &mut score_log);
+
+    // Actions.
+    let orderings = &mut constraints.orderings;
+    run_deferred_checks(cluster, orderings);
+    let claim_probes = schedule_probes(cluster, orderings);
+    clear_removed_failures(cluster, orderings);
+    let ResourceActions { notifications, unpromoted_ops } =
+        schedule_resource_actions(cluster, orderings);
+    order_remote_connections(cluster, orderings);
+    schedule_fencing_and_shutdowns(cluster, orderings);
+    block_unreachable(cluster, exclusions);
+
+    // Ordering.
+    let mut tallies = MemberTallies::default();
+    let OrderingOutcome { held_actions, unpaired } =
+        apply_orderings(cluster, &constraints, &claim_probes, unpromoted_ops, &mut tallies);
+
+    // [LOG-1] Listing the changes gives a node to actions that have none, which the graph shows.
+    let changes = resource_changes(cluster);
+    log_unchanged(cluster, &changes);
+
+    // Transition graph.
+    let (graph, dropped) = create_graph(cluster, &notifications, &claim_probes, &mut tallies);
+
+    let score_log = score_log.finish(cluster);
+    let diagnostics = Diagnostics { held_actions, unpaired, dropped };
+    Plan { cluster: model, constraints, graph, score_log, diagnostics }
+}
+
+/// Runs only the first phase.
+pub(crate) fn unpack_only(mut cluster: Cluster) -> Plan {
+    discard_unpack_messages(&mut cluster);
+    let constraints = unpack_constraints(&mut cluster);
+    Plan {
+        cluster,
+        constraints,
+        graph: Graph::default(),
+        score_log: Vec::new(),
+        diagnostics: Diagnostics::default(),
+    }
+}
+
+/// The caller that unpacked the cluster prints these messages itself.
+fn discard_unpack_messages(cluster: &mut Cluster) {
+    cluster.messages.clear();
+}
+
+/// Enters the scores that unpacking has left unexplained into the ledger, if one is kept.
+fn record_default_scores(cluster: &mut Cluster) {
+    cluster.because(|_| Cause::new("default", "the default score"));
+    for rsc in cluster.top.clone() {
+        cluster.settle_tree(rsc);
+    }
+}

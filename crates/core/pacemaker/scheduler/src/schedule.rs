@@ -1,0 +1,38 @@
+//! The entry points, which decide how many times the phases run.
+
+use sched_model::Cluster;
+
+use crate::criteria::apply_node_criteria;
+use crate::exclusions::{Forbidden, Layout};
+use crate::plan::Plan;
+use crate::score_log::Telling;
+use crate::{phases, revision, settling};
+
+impl Plan {
+    /// Computes the next transition of a cluster.
+    ///
+    /// For an input that the planner has prepared, the phases may run several times (SCHED-39, SCHED-52).
+    pub fn make(cluster: Cluster, telling: Telling) -> Self {
+        if settling::is_possible(&cluster) {
+            settling::plan(&cluster, telling)
+        } else if revision::is_possible(&cluster) {
+            revision::plan(&cluster, telling, &Layout::new())
+        } else {
+            phases::run(cluster, telling, &Forbidden::default())
+        }
+    }
+
+    /// Only unpacks the constraints, for tools that validate or display them. No resource is
+    /// assigned, and the graph is empty.
+    pub fn check(cluster: Cluster) -> Self {
+        phases::unpack_only(cluster)
+    }
+
+    /// Like [`Plan::check`], but also scores the allowed nodes of each resource. The fencer uses
+    /// this to find out where a device may run.
+    pub fn by_location(cluster: Cluster) -> Self {
+        let mut plan = Self::check(cluster);
+        apply_node_criteria(&mut plan.cluster, &mut plan.constraints.locations);
+        plan
+    }
+}
