@@ -8,15 +8,14 @@ use sched_model::reasons::Cause;
 use sched_model::role::{Discovery, MultiplyActive};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
-use crate::common::resources::{lineage, top_entry};
+use crate::common::resources::{lineage, parent_entry};
 use crate::constraints::{ColocationIdx, Colocations, Location, Locations};
 
-/// Where a resource runs.
 pub(crate) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cause {
     Cause::new("stickiness", format!("resource-stickiness={stickiness}")).of(cluster, rsc)
 }
 
-/// What failed too often.
+/// The cause of a ban because of the fail count on a node.
 pub(crate) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
     let threshold = cluster[rsc].migration_threshold;
     let name = &cluster[node].name;
@@ -44,22 +43,21 @@ pub(crate) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
     }
 }
 
-/// The node that a resource waits for.
-pub(crate) fn lock(cluster: &Cluster, rsc: RscIdx, lock: NodeIdx) -> Cause {
+pub(crate) fn shutdown_lock(cluster: &Cluster, rsc: RscIdx, lock: NodeIdx) -> Cause {
     let (id, name) = (&cluster[rsc].def.id, &cluster[lock].name);
     let text = format!("it is locked to {name} until that node rejoins (shutdown-lock)");
     let remedy = format!("To release the lock, run `crm_resource --refresh -r {id} -N {name}`.");
     Cause::new("shutdown-lock", text).of(cluster, rsc).at(cluster, lock).with_remedy(remedy)
 }
 
-/// Each replica of a bundle has its own node.
+/// The cause that ties each instance of a bundle's primitive to the node of its replica.
 pub(crate) fn bundle(cluster: &Cluster, bundle: RscIdx) -> Cause {
     let text = format!("each replica of bundle {} runs its own instance", cluster[bundle].id);
     Cause::new("bundle", text).of(cluster, bundle)
 }
 
-/// There are enough instances.
-pub(crate) fn enough(cluster: &Cluster, collective: RscIdx) -> Cause {
+/// The cause that stops the instances beyond `clone-max` or `replicas`.
+pub(crate) fn instance_limit(cluster: &Cluster, collective: RscIdx) -> Cause {
     let text = format!("{} already has all its instances", cluster[collective].id);
     Cause::new("instances", text).of(cluster, collective)
 }
@@ -75,13 +73,12 @@ pub(crate) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, needed: &C
     Cause { takes_nodes: true, ..cause.with_remedy(remedy) }
 }
 
-/// An instance's promotion score.
 pub(crate) fn promotion(cluster: &Cluster, instance: RscIdx) -> Cause {
     let text = format!("the promotion score of {}", cluster[instance].id);
     Cause::new("promotion", text).of(cluster, instance)
 }
 
-/// A resource is to be stopped.
+/// Why a resource's next role is `Stopped`.
 pub(crate) fn stopped(cluster: &Cluster, rsc: RscIdx) -> Cause {
     if let Some(cause) = target_role(cluster, rsc, Role::Stopped) {
         return cause;
@@ -98,7 +95,7 @@ pub(crate) fn stopped(cluster: &Cluster, rsc: RscIdx) -> Cause {
 
 /// The cause for a resource whose `target-role` is `role`, if it is.
 pub(crate) fn target_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Option<Cause> {
-    let holder = holder(cluster, rsc, "target-role", |word| Role::parse(Some(word)) == role)?;
+    let holder = meta_owner(cluster, rsc, "target-role", |word| Role::parse(Some(word)) == role)?;
     let (id, word) = (&cluster[holder].def.id, role.text());
     let text = if holder == rsc {
         format!("its target-role is {word}")
@@ -106,13 +103,13 @@ pub(crate) fn target_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Option<
         format!("the target-role of {id} is {word}")
     };
     let goal = if role == Role::Stopped { "start it" } else { "allow promotion" };
-    let remedy = set_meta(goal, id, "target-role", "Started");
+    let remedy = set_meta_remedy(goal, id, "target-role", "Started");
     Some(Cause::new("role", text).of(cluster, rsc).with_remedy(remedy))
 }
 
 /// The outermost resource from which `rsc` inherits a matching meta-attribute, or `rsc` itself.
 /// That is the resource to change.
-fn holder(
+fn meta_owner(
     cluster: &Cluster,
     rsc: RscIdx,
     name: &str,
@@ -121,17 +118,15 @@ fn holder(
     lineage(cluster, rsc).take_while(|rsc| cluster[*rsc].meta(name).is_some_and(&matches)).last()
 }
 
-fn set_meta(goal: &str, id: &str, name: &str, value: &str) -> String {
+fn set_meta_remedy(goal: &str, id: &str, name: &str, value: &str) -> String {
     format!("To {goal}, run `crm_resource -r {id} --meta -p {name} -v {value}`.")
 }
 
-/// All resources are to be stopped.
 pub(crate) fn stop_all(cluster: &Cluster) -> Cause {
     let remedy = "To start resources, run `crm_attribute --name stop-all-resources --delete`.";
     option(cluster, "stop-all-resources").with_remedy(remedy)
 }
 
-/// The partition has no quorum.
 pub(crate) fn no_quorum() -> Cause {
     Cause::new("option", "this partition has no quorum")
         .with_remedy("Start or reconnect the missing nodes; `corosync-quorumtool` shows the votes.")
@@ -161,17 +156,17 @@ pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
         return cause("it is not in the configuration, and stop-orphan-resources is false");
     }
     for (name, value) in [("maintenance", true), ("is-managed", false)] {
-        if let Some(holder) = holder(cluster, rsc, name, |word| is_true(word) == value) {
+        if let Some(holder) = meta_owner(cluster, rsc, name, |word| is_true(word) == value) {
             let id: &str = &cluster[holder].def.id;
             let subject = if holder == rsc { "it" } else { id };
-            let remedy = set_meta("manage it again", id, name, &(!value).to_string());
+            let remedy = set_meta_remedy("manage it again", id, name, &(!value).to_string());
             return cause(&format!("{subject} is unmanaged ({name}={value})")).with_remedy(remedy);
         }
     }
     cause("it is unmanaged")
 }
 
-/// Why a resource waits for the administrator.
+/// Why a resource is blocked until the administrator intervenes.
 fn blocked(cluster: &Cluster, rsc: RscIdx) -> Cause {
     let resource = &cluster[rsc];
     let mut nodes = resource.running_on.iter().chain(&cluster.node_order);
@@ -231,7 +226,7 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     Cause { remedy, is_derived: true, ..cause }
 }
 
-/// What an option of the cluster says.
+/// A cause that cites a cluster option and its value.
 pub(crate) fn option(cluster: &Cluster, name: &str) -> Cause {
     let root = cluster.document.root();
     let mut all = root.descendants();
@@ -271,7 +266,7 @@ pub(crate) fn colocation_cause(
     Cause { colocation: Some(index), ..cause }
 }
 
-/// What a location says.
+/// The cause that cites a location constraint, a rule in it, or node health.
 pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
     let Some(source) = location.source else {
         let mut cause = Cause::new("health", "node health")
@@ -311,7 +306,7 @@ pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
     }
 }
 
-/// A resource is to run only where a location says so.
+/// The cause of a ban by `resource-discovery=exclusive`, with the constraints that set it.
 pub(crate) fn exclusive_cause(cluster: &Cluster, locations: &Locations, rsc: RscIdx) -> Cause {
     let text = "it can run only on nodes with resource-discovery=exclusive";
     let top = cluster.uber_parent(rsc);
@@ -322,7 +317,7 @@ pub(crate) fn exclusive_cause(cluster: &Cluster, locations: &Locations, rsc: Rsc
     ids.fold(Cause::new("exclusive", text).of(cluster, rsc), Cause::from)
 }
 
-/// An instance cannot be on a node.
+/// Why an instance of a clone or bundle is banned from a node.
 pub(crate) fn no_instance_cause(cluster: &Cluster, instance: RscIdx, node: NodeIdx) -> Cause {
     let top = cluster[instance].parent.unwrap_or(instance);
     let (id, name) = (&cluster[top].id, &cluster[node].name);
@@ -330,14 +325,15 @@ pub(crate) fn no_instance_cause(cluster: &Cluster, instance: RscIdx, node: NodeI
         return unavailable(cluster, node);
     }
     let cause = |text: String| Cause::new("instances", text).of(cluster, top);
-    if top_entry(cluster, instance, node).is_none_or(|entry| entry.score < 0) {
+    if parent_entry(cluster, instance, node).is_none_or(|entry| entry.score < 0) {
         Cause { is_derived: true, ..cause(format!("{id} cannot run on {name}")) }
     } else {
         Cause { takes_nodes: true, ..cause(format!("{id} has reached its instance limit")) }
     }
 }
 
-pub(crate) fn cause_of(cluster: &Cluster, hold: &Hold) -> Cause {
+/// The cause that cites a hold of the planner.
+pub(crate) fn from_hold(cluster: &Cluster, hold: &Hold) -> Cause {
     let cause = Cause::new("hold", &*hold.reason).with_remedy(&*hold.remedy);
     match cluster.node_named(&hold.node) {
         Some(node) => cause.at(cluster, node),

@@ -1,52 +1,82 @@
-//! What a plan means for each node and resource, for people.
+//! Summarizes the scheduled actions for each node and resource, as in the "Transition Summary" of
+//! `crm_simulate` and in the scheduler's log.
 
 use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::common::resources::replicas;
 
-/// What happens to a node.
+/// The fencing or shutdown of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeChange {
-    /// `Shutdown`, or `Fence` and how.
+    /// `Shutdown`, or `Fence` with the fencing action, as in `Fence (reboot)`.
     pub task: String,
-    /// The node; of a guest, also the container.
+    /// The node's name, followed by its container's ID if it is a guest.
     pub node: String,
-    /// Why.
     pub reason: Option<String>,
 }
 
-/// What happens to a resource. One of `from` and `to` is there.
+/// A scheduled change of a primitive. At least one of `from` and `to` is set.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[deprecated = "later:Change=ResourceChange"]
 pub struct Change {
-    /// `Start`, `Stop`, `Move`, `Restart`, `Recover`, `Migrate`, `Reload`, `Promote`,
-    /// `Demote`, `Re-promote`.
-    pub change: &'static str,
-    /// The resource.
+    pub kind: ChangeKind,
     pub rsc: RscIdx,
-    /// The node that it is on.
+    /// The current node.
     pub from: Option<NodeIdx>,
-    /// The node that it will be on.
+    /// The assigned node.
     pub to: Option<NodeIdx>,
-    /// Why.
     pub reason: Option<String>,
-    /// The action cannot be carried out.
+    /// The action is unrunnable.
     pub blocked: bool,
 }
 
-/// Actions that tell what happens to a resource.
-struct Steps {
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ChangeKind {
+    Start,
+    Stop,
+    Move,
+    Restart,
+    /// A restart or move after a failure.
+    Recover,
+    Migrate,
+    Reload,
+    Promote,
+    Demote,
+    /// A demotion that is followed by a promotion.
+    Repromote,
+}
+
+impl ChangeKind {
+    /// The word that upstream prints for this change.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Start => "Start",
+            Self::Stop => "Stop",
+            Self::Move => "Move",
+            Self::Restart => "Restart",
+            Self::Recover => "Recover",
+            Self::Migrate => "Migrate",
+            Self::Reload => "Reload",
+            Self::Promote => "Promote",
+            Self::Demote => "Demote",
+            Self::Repromote => "Re-promote",
+        }
+    }
+}
+
+/// The actions of a primitive from which its change is derived.
+struct RoleActions {
     start: Option<ActionIdx>,
     stop: Option<ActionIdx>,
     promote: Option<ActionIdx>,
     demote: Option<ActionIdx>,
 }
 
-/// What happens to nodes.
 pub(crate) fn node_changes(cluster: &Cluster) -> Vec<NodeChange> {
     let mut changes = Vec::new();
-    for at in cluster.actions.latest_first() {
-        let action = &cluster.actions[at];
+    for idx in cluster.actions.latest_first() {
+        let action = &cluster.actions[idx];
         if action.rsc.is_some() || action.is(ActionFlags::OPTIONAL) {
             continue;
         }
@@ -68,28 +98,28 @@ pub(crate) fn node_changes(cluster: &Cluster) -> Vec<NodeChange> {
     changes
 }
 
-/// What happens to resources.
+/// Lists the changes of all primitives. The searches give a node to actions that have none [LOG-1].
 pub(crate) fn resource_changes(cluster: &mut Cluster) -> Vec<Change> {
     let mut changes = Vec::new();
     for rsc in cluster.top.clone() {
-        changes_of(cluster, rsc, &mut changes);
+        collect_changes(cluster, rsc, &mut changes);
     }
     changes
 }
 
-fn changes_of(cluster: &mut Cluster, rsc: RscIdx, changes: &mut Vec<Change>) {
+fn collect_changes(cluster: &mut Cluster, rsc: RscIdx, changes: &mut Vec<Change>) {
     if cluster[rsc].kind() == Kind::Bundle {
         for replica in replicas(cluster, rsc) {
             let parts = [replica.ip, Some(replica.container), replica.remote, replica.child];
             for part in parts.into_iter().flatten() {
-                changes_of(cluster, part, changes);
+                collect_changes(cluster, part, changes);
             }
         }
         return;
     }
     if !cluster[rsc].children.is_empty() {
         for child in cluster[rsc].children.clone() {
-            changes_of(cluster, child, changes);
+            collect_changes(cluster, child, changes);
         }
         return;
     }
@@ -102,20 +132,20 @@ fn changes_of(cluster: &mut Cluster, rsc: RscIdx, changes: &mut Vec<Change>) {
     if gone || !cluster[rsc].is(RscFlags::MANAGED) {
         return;
     }
-    let steps = steps(cluster, rsc, current, next);
+    let actions = find_role_actions(cluster, rsc, current, next);
     if cluster[rsc].role == cluster[rsc].next_role {
-        changes.extend(change_in_role(cluster, rsc, current, next, &steps));
+        changes.extend(change_in_role(cluster, rsc, current, next, &actions));
     } else {
-        change_of_role(cluster, rsc, current, next, &steps, changes);
+        change_of_role(cluster, rsc, current, next, &actions, changes);
     }
 }
 
-fn steps(
+fn find_role_actions(
     cluster: &mut Cluster,
     rsc: RscIdx,
     current: Option<NodeIdx>,
     next: Option<NodeIdx>,
-) -> Steps {
+) -> RoleActions {
     let start = cluster.actions_for(rsc, &Task::Start, next).first().copied();
     let runnable = start.is_some_and(|start| cluster.actions[start].is(ActionFlags::RUNNABLE));
     let from = current.filter(|_| runnable);
@@ -125,17 +155,17 @@ fn steps(
     }
     let promote = cluster.actions_for(rsc, &Task::Promote, next).first().copied();
     let demote = cluster.actions_for(rsc, &Task::Demote, next).first().copied();
-    Steps { start, stop, promote, demote }
+    RoleActions { start, stop, promote, demote }
 }
 
 fn is_flagged(cluster: &Cluster, action: Option<ActionIdx>, flag: ActionFlags) -> bool {
     action.is_some_and(|action| cluster.actions[action].is(flag))
 }
 
-/// A change; `source` is the action that says why, where that is another.
+/// Describes the change that `action` makes. The reason is that of `source`, if one is given.
 fn new_change(
     cluster: &Cluster,
-    change: &'static str,
+    kind: ChangeKind,
     rsc: RscIdx,
     (from, to): (Option<NodeIdx>, Option<NodeIdx>),
     action: Option<ActionIdx>,
@@ -144,64 +174,71 @@ fn new_change(
     let action = action?;
     let reason = cluster.actions[source.unwrap_or(action)].reason.clone();
     let blocked = !cluster.actions[action].is(ActionFlags::RUNNABLE);
-    Some(Change { change, rsc, from, to, reason, blocked })
+    Some(Change { kind, rsc, from, to, reason, blocked })
 }
 
-/// What happens to a resource that keeps its role.
+/// The change of a resource that keeps its role, if there is one.
 fn change_in_role(
     cluster: &mut Cluster,
     rsc: RscIdx,
     current: Option<NodeIdx>,
     next: Option<NodeIdx>,
-    steps: &Steps,
+    actions: &RoleActions,
 ) -> Option<Change> {
     next?;
-    let Steps { start, stop, promote, demote } = *steps;
+    let RoleActions { start, stop, promote, demote } = *actions;
     let optional = ActionFlags::OPTIONAL;
     let both = (current, next);
     let migrate = cluster.actions_for(rsc, &Task::MigrateFrom, next).first().copied();
     let failed = cluster[rsc].is(RscFlags::FAILED);
     if current.is_some() && is_flagged(cluster, migrate, ActionFlags::RUNNABLE) {
-        return new_change(cluster, "Migrate", rsc, both, start, None);
+        return new_change(cluster, ChangeKind::Migrate, rsc, both, start, None);
     }
     if cluster[rsc].is(RscFlags::RELOAD) {
-        return new_change(cluster, "Reload", rsc, both, start, None);
+        return new_change(cluster, ChangeKind::Reload, rsc, both, start, None);
     }
     if start.is_none() || is_flagged(cluster, start, optional) {
-        let again = demote.is_some()
+        let is_repromoted = demote.is_some()
             && promote.is_some()
             && !is_flagged(cluster, demote, optional)
             && !is_flagged(cluster, promote, optional);
-        return if again {
-            new_change(cluster, "Re-promote", rsc, both, promote, demote)
+        return if is_repromoted {
+            new_change(cluster, ChangeKind::Repromote, rsc, both, promote, demote)
         } else {
             None
         };
     }
     if !is_flagged(cluster, start, ActionFlags::RUNNABLE) {
-        let says = stop.filter(|stop| cluster.actions[*stop].reason.is_some());
-        return new_change(cluster, "Stop", rsc, (current, None), stop, says.or(start));
+        let stop_with_reason = stop.filter(|stop| cluster.actions[*stop].reason.is_some());
+        return new_change(
+            cluster,
+            ChangeKind::Stop,
+            rsc,
+            (current, None),
+            stop,
+            stop_with_reason.or(start),
+        );
     }
     if current.is_some() && current != next {
-        let change = if failed { "Recover" } else { "Move" };
-        return new_change(cluster, change, rsc, both, stop, None);
+        let kind = if failed { ChangeKind::Recover } else { ChangeKind::Move };
+        return new_change(cluster, kind, rsc, both, stop, None);
     }
     if failed {
-        return new_change(cluster, "Recover", rsc, (current, None), stop, None);
+        return new_change(cluster, ChangeKind::Recover, rsc, (current, None), stop, None);
     }
-    new_change(cluster, "Restart", rsc, both, start, None)
+    new_change(cluster, ChangeKind::Restart, rsc, both, start, None)
 }
 
-/// What happens to a resource that gets another role.
+/// Adds the changes of a resource whose role changes. A stop is listed once for each node.
 fn change_of_role(
     cluster: &mut Cluster,
     rsc: RscIdx,
     current: Option<NodeIdx>,
     next: Option<NodeIdx>,
-    steps: &Steps,
+    actions: &RoleActions,
     changes: &mut Vec<Change>,
 ) {
-    let Steps { start, stop, promote, demote } = *steps;
+    let RoleActions { start, stop, promote, demote } = *actions;
     let (role, next_role) = (cluster[rsc].role, cluster[rsc].next_role);
     let both = (current, next);
     let moving = current.is_some() && next.is_some() && current != next;
@@ -209,27 +246,34 @@ fn change_of_role(
     if stop.is_some() && (next_role == Role::Stopped || cannot_start) {
         for node in cluster[rsc].running_on.clone() {
             let stop = cluster.actions_for(rsc, &Task::Stop, Some(node)).first().copied();
-            let says = stop.filter(|stop| cluster.actions[*stop].reason.is_some());
+            let stop_with_reason = stop.filter(|stop| cluster.actions[*stop].reason.is_some());
             let from = (Some(node), None);
-            changes.extend(new_change(cluster, "Stop", rsc, from, stop, says.or(start)));
+            changes.extend(new_change(
+                cluster,
+                ChangeKind::Stop,
+                rsc,
+                from,
+                stop,
+                stop_with_reason.or(start),
+            ));
         }
         return;
     }
     let recovers = RscFlags::FAILED | RscFlags::STOP_IF_FAILED;
     let change = if stop.is_some() && cluster[rsc].is(recovers) {
-        new_change(cluster, "Recover", rsc, both, stop, start)
+        new_change(cluster, ChangeKind::Recover, rsc, both, stop, start)
     } else if moving {
-        new_change(cluster, "Move", rsc, both, stop, None)
+        new_change(cluster, ChangeKind::Move, rsc, both, stop, None)
     } else if cluster[rsc].is(RscFlags::RELOAD) {
-        new_change(cluster, "Reload", rsc, both, start, None)
+        new_change(cluster, ChangeKind::Reload, rsc, both, start, None)
     } else if stop.is_some() && !is_flagged(cluster, stop, ActionFlags::OPTIONAL) {
-        new_change(cluster, "Restart", rsc, both, start, None)
+        new_change(cluster, ChangeKind::Restart, rsc, both, start, None)
     } else if role == Role::Promoted {
-        new_change(cluster, "Demote", rsc, both, demote, None)
+        new_change(cluster, ChangeKind::Demote, rsc, both, demote, None)
     } else if next_role == Role::Promoted {
-        new_change(cluster, "Promote", rsc, both, promote, None)
+        new_change(cluster, ChangeKind::Promote, rsc, both, promote, None)
     } else if role == Role::Stopped && next_role > Role::Stopped {
-        new_change(cluster, "Start", rsc, both, start, None)
+        new_change(cluster, ChangeKind::Start, rsc, both, start, None)
     } else {
         None
     };

@@ -34,11 +34,11 @@ pub(crate) fn log_fail_count(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, fail
 
 /// Logs a primitive that is unmanaged or that no node can run.
 pub(crate) fn log_assignment(cluster: &Cluster, rsc: RscIdx, is_final: bool) {
-    const PLACE: &str = "pcmk__primitive_assign";
+    const LOG_FUNCTION: &str = "pcmk__primitive_assign";
     let resource = &cluster[rsc];
     let (id, node) = (&resource.id, resource.assigned_node());
     if !resource.is(RscFlags::MANAGED) {
-        cluster.reports.info(PLACE, || {
+        cluster.reports.info(LOG_FUNCTION, || {
             let state = match node {
                 None => "inactive",
                 Some(_) if resource.role == sched_model::Role::Promoted => "promoted",
@@ -51,9 +51,9 @@ pub(crate) fn log_assignment(cluster: &Cluster, rsc: RscIdx, is_final: bool) {
     } else if node.is_some() || !is_final {
         // A clone tries its instances on their current nodes before it gives up on them.
     } else if !resource.is(RscFlags::REMOVED) {
-        cluster.reports.info(PLACE, || format!("Resource {id} cannot run anywhere"));
+        cluster.reports.info(LOG_FUNCTION, || format!("Resource {id} cannot run anywhere"));
     } else if !resource.running_on.is_empty() {
-        cluster.reports.info(PLACE, || format!("Stopping removed resource {id}"));
+        cluster.reports.info(LOG_FUNCTION, || format!("Stopping removed resource {id}"));
     }
 }
 
@@ -112,29 +112,30 @@ pub(crate) fn log_broken_migration(cluster: &Cluster, rsc: RscIdx, active_nodes:
     });
 }
 
-/// Logs that fencing takes the place of a stop. `waits` says whether recovery has to wait
-/// for the fencing.
+/// Logs that fencing implies a stop. `waits` is set if recovery has to wait for the fencing.
 pub(crate) fn log_implicit_stop(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, waits: bool) {
-    const PLACE: &str = "order_stop_vs_fencing";
+    const LOG_FUNCTION: &str = "order_stop_vs_fencing";
     let (id, node) = (&cluster[rsc].id, &cluster[node].name);
     let when = if waits { "after" } else { "because" };
     if cluster[rsc].is(RscFlags::FAILED) {
-        cluster.reports.log_notice(PLACE, || {
+        cluster.reports.log_notice(LOG_FUNCTION, || {
             format!("Stop of failed resource {id} is implicit {when} {node} is fenced")
         });
     } else {
-        cluster.reports.info(PLACE, || format!("{id}_stop_0 is implicit {when} {node} is fenced"));
+        cluster
+            .reports
+            .info(LOG_FUNCTION, || format!("{id}_stop_0 is implicit {when} {node} is fenced"));
     }
 }
 
-/// Logs a mandatory colocation that the placement of its two resources does not satisfy.
+/// Logs a mandatory colocation that the assignments of its two resources do not satisfy.
 pub(crate) fn log_if_violated(
     cluster: &Cluster,
     dependent: RscIdx,
     primary: RscIdx,
     colocation: &Colocation,
 ) {
-    const PLACE: &str = "pcmk__colocation_affects";
+    const LOG_FUNCTION: &str = "pcmk__colocation_affects";
 
     let Some(node) = cluster[dependent].assigned_node() else { return };
     // With a node attribute or a role, comparing the two nodes proves nothing.
@@ -148,12 +149,12 @@ pub(crate) fn log_if_violated(
     let other = cluster[primary].assigned_node();
     let (id, with, name) = (&cluster[dependent].id, &cluster[primary].id, &cluster[node].name);
     if colocation.score >= INFINITY && other != Some(node) {
-        cluster.reports.log_error(PLACE, || {
+        cluster.reports.log_error(LOG_FUNCTION, || {
             let other = other.map_or("unspecified node", |other| &cluster[other].name);
             format!("{id} must be colocated with {with} but is not ({name} vs. {other})")
         });
     } else if colocation.score <= -INFINITY && other == Some(node) {
-        cluster.reports.log_error(PLACE, || {
+        cluster.reports.log_error(LOG_FUNCTION, || {
             format!(
                 "{id} and {with} must be anti-colocated but are assigned to the same node \
                  ({name})"

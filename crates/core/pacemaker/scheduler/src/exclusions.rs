@@ -12,15 +12,15 @@ use sched_model::{ActionFlags, Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::common::resources::primitives;
 
-/// A top-level resource, and the role that an order requires of it.
+/// A top-level resource, and the role that an ordering requires of it.
 pub(crate) type Prerequisite = (RscIdx, Role);
 
-/// An instance or a primitive, the node that it was assigned to, and what it lacks there.
-pub(crate) type Blocked = (RscIdx, NodeIdx, Prerequisite);
+/// An instance or primitive, its assigned node, and the prerequisite that is missing there.
+pub(crate) type BlockedAssignment = (RscIdx, NodeIdx, Prerequisite);
 
 /// What an earlier plan for the same input has shown to be impossible.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Forbidden {
+pub(crate) struct Exclusions {
     /// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
     pub(crate) blocked: BTreeMap<(Arc<str>, NodeIdx), Prerequisite>,
     /// The top-level resources that had kept their own prerequisites from running.
@@ -38,7 +38,8 @@ pub(crate) struct Forbidden {
 /// The nodes of each primitive. The instances of an anonymous clone share one entry.
 pub(crate) type Layout = BTreeMap<Arc<str>, Vec<NodeIdx>>;
 
-pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Forbidden) {
+/// Applies the restrictions that concern assignment.
+pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Exclusions) {
     for rsc in &exclusions.unmigratable {
         cluster[*rsc].flags.clear(RscFlags::MIGRATABLE);
     }
@@ -64,7 +65,7 @@ pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Forbidden) {
     }
 }
 
-/// Ties each of these primitives to its nodes.
+/// Bans each of these primitives from all nodes except its own.
 fn apply_pins(cluster: &mut Cluster, pins: &Layout) {
     for rsc in if pins.is_empty() { Vec::new() } else { primitives(cluster) } {
         let Some(nodes) = pins.get(layout_id(cluster, rsc)) else { continue };
@@ -88,16 +89,17 @@ fn apply_pins(cluster: &mut Cluster, pins: &Layout) {
     }
 }
 
+/// The key of a primitive in a [`Layout`].
 pub(crate) fn layout_id(cluster: &Cluster, rsc: RscIdx) -> &Arc<str> {
     let is_anonymous = cluster.is_anonymous_clone(cluster.uber_parent(rsc));
     if is_anonymous { &cluster[rsc].def.id } else { &cluster[rsc].id }
 }
 
-/// Blocks these actions before the orders are evaluated, so that no instance is notified of
-/// them, and no monitor waits for that notification.
-pub(crate) fn block_unreachable(cluster: &mut Cluster, exclusions: &Forbidden) {
-    for at in cluster.actions.latest_first().filter(|_| !exclusions.unreachable.is_empty()) {
-        let action = &mut cluster.actions[at];
+/// Blocks the actions that an earlier graph has left out. That happens before the ordering phase,
+/// so that no instance is notified of them, and no monitor waits for that notification.
+pub(crate) fn block_unreachable(cluster: &mut Cluster, exclusions: &Exclusions) {
+    for idx in cluster.actions.latest_first().filter(|_| !exclusions.unreachable.is_empty()) {
+        let action = &mut cluster.actions[idx];
         if let Some(reason) = exclusions.unreachable.get(&(Arc::clone(&action.key), action.node)) {
             action.flags.clear(ActionFlags::RUNNABLE);
             action.because(reason.as_deref(), false);

@@ -1,17 +1,29 @@
-//! What the cluster does next.
+//! The scheduler: computes the next transition from a model of the cluster.
 //!
-//! A [`Plan`] is made of a [`sched_model::Cluster`] in phases; each has its own tables
-//! and uses what those before it have decided:
+//! [`Plan::make`] takes a [`sched_model::Cluster`] and runs the phases below, which `phases::run`
+//! lists. The resulting [`Plan`] offers the transition graph, the scores and explanations.
 //!
-//! ```text
-//!   constraints ─▶ criteria ─▶ placement ─▶ actions ─▶ ordering ─▶ graph
-//!   (tables of     (scores)    (nodes and   (what     (which are  (transition)
-//!   relations)                  roles)       could be) needed)
-//! ```
+//! | Phase | Module and context | Produces | Changes in the cluster model |
+//! |---|---|---|---|
+//! | Unpack constraints | `constraints::unpack`, `ConstraintUnpacker` | `Constraints` | the effects of missing tickets; exclusive discovery; the pseudo-actions for a minimum of instances |
+//! | Score nodes | `criteria`, `NodeCriteria` | | allowed nodes and their scores; shutdown locks |
+//! | Add implicit constraints | `constraints::implicit`, `ImplicitConstraints` | more colocations and orderings | bans; the actions for unfencing and utilization |
+//! | Check the configuration | `actions::config_changes`, `ConfigChecker` | more orderings | restarts, reloads and cancellations |
+//! | Assign | `assignment`, `Assigner` | `ScoreLog` | scores, assigned nodes, next roles and free capacities; the state of remote nodes; the flags of a stopped resource's actions |
+//! | Create actions | `actions`: `ProbeScheduler`, `ActionScheduler`, `RemoteOrderer`, `FencingScheduler` | `ResourceActions`, claim probes, more orderings | new actions; remote nodes become unclean |
+//! | Order | `ordering`, `Orderer` | `OrderingOutcome` | the edges and flags of actions; an interleaved instance without a partner loses its node |
+//! | Build the graph | `graph`, `GraphBuilder` | `transition::Graph` | `notify` actions; edges are merged or disabled |
 //!
-//! What differs from kind to kind of resource stands in one table (`kinds`). Results are
-//! the same wherever and whenever they are worked out: every order is that of the
-//! configuration, of names, or of the actions' numbers.
+//! A context borrows only the tables that its phase needs, mutably only if the phase adds to them,
+//! and owns the phase's scratch state. All phases share the cluster model, which holds the scores,
+//! assignments and actions, because the tools read them from there. A function that needs nothing
+//! but the model takes it as a parameter, and is in `common` if several phases use it.
+//!
+//! For an input that the planner has prepared, `revision` and `settling` examine the finished plan
+//! and may run the phases again with `exclusions`.
+//!
+//! The result depends only on the input. Every iteration follows the order of the configuration, of
+//! names or of action IDs. `docs/spec/scheduler.md` has the requirements that comments cite.
 
 mod actions;
 mod assignment;
@@ -34,14 +46,14 @@ mod schedule;
 mod score_log;
 mod settling;
 
-pub use changes::{Change, NodeChange};
+pub use changes::{Change, ChangeKind, NodeChange};
 pub use explain::{
     ActionReport, Explanation, FenceReport, NO_ACTION, NodeReport, ResourceReport, Summary,
 };
 pub use plan::{ConfiguredColocation, ConfiguredLocation, Plan, Reach};
 pub use score_log::{Telling, Told};
 
-/// The mutations of the specification.
+/// The mutants of the scheduler's safety rules, which the tests must detect.
 pub const MUTANTS: &[&str] = &[
     "CLAIM-6/remove",
     "CLAIM-6/weaken",

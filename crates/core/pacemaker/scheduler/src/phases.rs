@@ -17,7 +17,7 @@ use crate::constraints::implicit::add_implicit_constraints;
 use crate::constraints::unpack::unpack_constraints;
 use crate::criteria::apply_node_criteria;
 use crate::detail_log::log_unchanged;
-use crate::exclusions::{Forbidden, apply_exclusions, block_unreachable};
+use crate::exclusions::{Exclusions, apply_exclusions, block_unreachable};
 use crate::graph::create_graph;
 use crate::ordering::members::MemberTallies;
 use crate::ordering::{OrderingOutcome, apply_orderings};
@@ -26,7 +26,7 @@ use crate::score_log::{ScoreLog, Telling};
 
 /// Runs all phases. Actions are numbered as they are created, so the order of the steps is part of
 /// the result (SCHED-3).
-pub(crate) fn run(mut model: Cluster, telling: Telling, exclusions: &Forbidden) -> Plan {
+pub(crate) fn run(mut model: Cluster, log_options: Telling, exclusions: &Exclusions) -> Plan {
     let cluster = &mut model;
     discard_unpack_messages(cluster);
     record_default_scores(cluster);
@@ -39,7 +39,7 @@ pub(crate) fn run(mut model: Cluster, telling: Telling, exclusions: &Forbidden) 
     apply_exclusions(cluster, exclusions);
 
     // Assignment.
-    let mut score_log = ScoreLog::new(telling);
+    let mut score_log = ScoreLog::new(log_options);
     assign_resources(cluster, &mut constraints, &exclusions.deferred, &mut score_log);
 
     // Actions.

@@ -1,6 +1,6 @@
-//! [SCHED-39] Plans again without the starts and migrations that orders prevent.
+//! [SCHED-39] Plans again without the starts and migrations that orderings prevent.
 //!
-//! Placement comes before ordering, so it assigns resources that an order then blocks. Such a
+//! Assignment comes before ordering, so it assigns resources that an ordering then blocks. Such a
 //! resource would take capacity, and attract or repel its dependents, without ever running.
 
 use std::collections::BTreeSet;
@@ -15,7 +15,7 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, Role, RscFlags, Rsc
 use crate::assignment::interleave::missing_partner;
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::primitives;
-use crate::exclusions::{Blocked, Forbidden, Layout, Prerequisite};
+use crate::exclusions::{BlockedAssignment, Exclusions, Layout, Prerequisite};
 use crate::phases;
 use crate::plan::Plan;
 use crate::score_log::Telling;
@@ -36,10 +36,11 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
         && !mutant::active("SCHED-39/remove")
 }
 
-/// The first plan is upstream's. It stands unless the revised one has other actions.
-pub(crate) fn plan(cluster: &Cluster, telling: Telling, pins: &Layout) -> Plan {
-    let mut exclusions = Forbidden { pins: pins.clone(), ..Forbidden::default() };
-    let first = phases::run(cluster.clone(), telling, &exclusions);
+/// The first plan is the one that upstream computes. It is kept unless the revised one has other
+/// actions.
+pub(crate) fn plan(cluster: &Cluster, log_options: Telling, pins: &Layout) -> Plan {
+    let mut exclusions = Exclusions { pins: pins.clone(), ..Exclusions::default() };
+    let first = phases::run(cluster.clone(), log_options, &exclusions);
     if !is_possible(cluster) {
         return first;
     }
@@ -50,7 +51,7 @@ pub(crate) fn plan(cluster: &Cluster, telling: Telling, pins: &Layout) -> Plan {
         if exclusions == known {
             break;
         }
-        revised = Some(phases::run(cluster.clone(), telling, &exclusions));
+        revised = Some(phases::run(cluster.clone(), log_options, &exclusions));
     }
     revised.filter(|revised| revised.real_actions() != first.real_actions()).unwrap_or(first)
 }
@@ -58,7 +59,7 @@ pub(crate) fn plan(cluster: &Cluster, telling: Telling, pins: &Layout) -> Plan {
 impl Plan {
     /// Lifts the bans that this plan no longer justifies. Each resource gets one such chance, in
     /// which it is assigned last and influences no other.
-    fn readmit(&self, exclusions: &mut Forbidden) {
+    fn readmit(&self, exclusions: &mut Exclusions) {
         let mut readmitted = BTreeSet::new();
         exclusions.blocked.retain(|(id, node), (first, role)| {
             let top = self.first_made.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
@@ -78,9 +79,10 @@ impl Plan {
         exclusions.deferred.extend(readmitted);
     }
 
-    fn find_exclusions(&self, exclusions: &mut Forbidden) {
+    /// Adds what this plan shows to be impossible to the exclusions that it was computed with.
+    fn find_exclusions(&self, exclusions: &mut Exclusions) {
         self.readmit(exclusions);
-        for action in self.diagnostics.dropped.iter().map(|at| &self.actions[*at]) {
+        for action in self.diagnostics.dropped.iter().map(|idx| &self.actions[*idx]) {
             let is_new = action.rsc.is_some_and(|rsc| {
                 self[self.uber_parent(rsc)].is(RscFlags::NOTIFY)
                     && self[rsc].children.is_empty()
@@ -95,9 +97,9 @@ impl Plan {
         let all = primitives(self).into_iter();
         exclusions.restarted.extend(all.filter(|rsc| self.spares_restarted_instance(*rsc)));
         let mut blocked = [self.diagnostics.unpaired.clone(), self.without_partner_role()].concat();
-        let is_felt = self.options.placement != Placement::Default
+        let affects_others = self.options.placement != Placement::Default
             || !self.constraints.colocations.is_empty();
-        if is_felt && !mutant::active("SCHED-39/weaken") {
+        if affects_others && !mutant::active("SCHED-39/weaken") {
             blocked.extend(self.blocked_by_orders());
         }
         for (rsc, node, first) in blocked {
@@ -115,8 +117,8 @@ impl Plan {
     fn abandons_migration(&self, rsc: RscIdx) -> bool {
         let target = self[rsc].partial_target;
         let start = target.and_then(|node| self.latest_action(rsc, &Task::Start, Some(node)));
-        start.is_some_and(|at| {
-            belongs_in_graph(self, at) && !self.actions[at].is(ActionFlags::PSEUDO)
+        start.is_some_and(|idx| {
+            belongs_in_graph(self, idx) && !self.actions[idx].is(ActionFlags::PSEUDO)
         })
     }
 
@@ -125,8 +127,8 @@ impl Plan {
         let start = self.latest_action(rsc, &Task::Start, self[rsc].assigned_node());
         let mut open = Vec::from_iter(start.filter(|_| self[rsc].is(RscFlags::STOP_UNEXPECTED)));
         let mut seen = BTreeSet::new();
-        while let Some(at) = open.pop() {
-            let inputs = self.actions[at].before.iter();
+        while let Some(idx) = open.pop() {
+            let inputs = self.actions[idx].before.iter();
             for input in inputs.filter(|it| it.how.has(Relation::FIRST_IMPLIES_THEN)) {
                 let first = &self.actions[input.action];
                 if first.is(ActionFlags::OPTIONAL) || !seen.insert(input.action) {
@@ -142,7 +144,7 @@ impl Plan {
     }
 
     /// The instances of interleaved clones whose partners will not have the required role.
-    fn without_partner_role(&self) -> Vec<Blocked> {
+    fn without_partner_role(&self) -> Vec<BlockedAssignment> {
         let clones = self.top.iter().filter(|rsc| self[**rsc].as_clone().is_some());
         let instances = clones.flat_map(|it| self[*it].children.iter().map(|child| (*it, *child)));
         let blocked = instances.filter_map(|(clone, instance)| {
@@ -159,15 +161,16 @@ impl Plan {
 
     /// The assigned primitives that will not run, because a resource that they are ordered after
     /// will not either. A start that only waits for quorum, a probe or a fencing does not count.
-    fn blocked_by_orders(&self) -> Vec<Blocked> {
+    fn blocked_by_orders(&self) -> Vec<BlockedAssignment> {
         let blocks =
             Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::ASYMMETRIC | Relation::MIN_RUNNABLE;
-        let is_blocked = |at: &ActionIdx| !self.actions[*at].is(ActionFlags::RUNNABLE);
+        let is_blocked = |idx: &ActionIdx| !self.actions[*idx].is(ActionFlags::RUNNABLE);
         let roots = self.actions.latest_first().filter(is_blocked);
-        let mut open: Vec<_> = roots.filter_map(|at| Some((at, self.withheld_role(at)?))).collect();
+        let mut open: Vec<_> =
+            roots.filter_map(|idx| Some((idx, self.withheld_role(idx)?))).collect();
         let (mut seen, mut found) = (BTreeSet::new(), Vec::new());
-        while let Some((at, first)) = open.pop() {
-            let action = &self.actions[at];
+        while let Some((idx, first)) = open.pop() {
+            let action = &self.actions[idx];
             for then in action.after.iter().filter(|it| is_blocked(&it.action)) {
                 let next = &self.actions[then.action];
                 let owner = next.rsc.map(|rsc| self.uber_parent(rsc));
@@ -188,9 +191,9 @@ impl Plan {
         found
     }
 
-    /// If placement has denied the role that an action leads to, that role and its resource.
-    fn withheld_role(&self, at: ActionIdx) -> Option<Prerequisite> {
-        let action = &self.actions[at];
+    /// If assignment has denied the role that an action leads to, that role and its resource.
+    fn withheld_role(&self, idx: ActionIdx) -> Option<Prerequisite> {
+        let action = &self.actions[idx];
         let role = match action.task {
             Task::Start | Task::Running => Role::Started,
             Task::Promote | Task::Promoted => Role::Promoted,
@@ -224,6 +227,7 @@ impl Plan {
         std::iter::successors(Some(rsc), |it| self[*it].children.first().copied()).last()
     }
 
+    /// The key and node of each action in the graph that has a node.
     fn real_actions(&self) -> BTreeSet<(&str, &str)> {
         let actions = self.graph.synapses.iter().flat_map(|synapse| &synapse.actions);
         let headers = actions.map(|action| &action.header);

@@ -3,7 +3,7 @@
 use sched_model::Cluster;
 
 use crate::criteria::apply_node_criteria;
-use crate::exclusions::{Forbidden, Layout};
+use crate::exclusions::{Exclusions, Layout};
 use crate::plan::Plan;
 use crate::score_log::Telling;
 use crate::{phases, revision, settling};
@@ -12,13 +12,13 @@ impl Plan {
     /// Computes the next transition of a cluster.
     ///
     /// For an input that the planner has prepared, the phases may run several times (SCHED-39, SCHED-52).
-    pub fn make(cluster: Cluster, telling: Telling) -> Self {
+    pub fn make(cluster: Cluster, log_options: Telling) -> Self {
         if settling::is_possible(&cluster) {
-            settling::plan(&cluster, telling)
+            settling::plan(&cluster, log_options)
         } else if revision::is_possible(&cluster) {
-            revision::plan(&cluster, telling, &Layout::new())
+            revision::plan(&cluster, log_options, &Layout::new())
         } else {
-            phases::run(cluster, telling, &Forbidden::default())
+            phases::run(cluster, log_options, &Exclusions::default())
         }
     }
 
@@ -30,6 +30,7 @@ impl Plan {
 
     /// Like [`Plan::check`], but also scores the allowed nodes of each resource. The fencer uses
     /// this to find out where a device may run.
+    #[deprecated = "later:by_location=with_location_scores"]
     pub fn by_location(cluster: Cluster) -> Self {
         let mut plan = Self::check(cluster);
         apply_node_criteria(&mut plan.cluster, &mut plan.constraints.locations);

@@ -7,60 +7,51 @@ use pcmk_types::score::readable_score;
 use sched_model::node::Capacity;
 use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx, Whence};
 
-/// What is to be told while a plan is made.
+/// Selects what [`Plan::score_log`](crate::Plan::score_log) records.
 #[derive(Debug, Clone, Copy, Default)]
+#[deprecated = "later:Telling=ScoreLogOptions"]
 pub struct Telling {
-    /// Scores of all resources on all nodes.
+    /// The allocation and promotion scores.
     pub scores: bool,
-    /// Capacities of nodes, and what is taken of them.
+    /// The capacities of the nodes, and the utilization of each assigned resource.
     pub utilization: bool,
 }
 
-/// What is told while a plan is made: a score, a capacity. As text it is as the
-/// reference words it.
+/// One line of the score log. It is displayed in upstream's wording.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[deprecated = "later:Told=ScoreLogEntry"]
 pub enum Told {
-    /// The score of a resource on a node.
+    /// The allocation score of a resource on a node.
     Score {
-        /// The phase that tells it, by the name that the reference has for it.
+        /// The name of the upstream function that prints this line.
         phase: &'static str,
-        /// The resource.
         rsc: Arc<str>,
-        /// The node.
         node: Arc<str>,
-        /// The score.
         score: i32,
     },
-    /// What a promotable instance's score is on the node that it was placed on.
+    /// The promotion score of an instance on its assigned node.
     Promotion {
-        /// The instance.
         rsc: Arc<str>,
-        /// The node, if it has one.
+        /// `None` if the instance will be inactive.
         node: Option<Arc<str>>,
-        /// The score.
         score: i32,
     },
-    /// What a resource takes of the node that it was placed on.
+    /// The capacity that a resource uses on its assigned node.
     Utilization {
-        /// As above.
+        /// The name of the upstream function that prints this line.
         phase: &'static str,
-        /// The resource.
         rsc: Arc<str>,
-        /// The node.
         node: Arc<str>,
-        /// By name.
         taken: Capacity,
     },
-    /// What a node has left.
+    /// The free capacity of a node.
     Capacity {
-        /// `Original` or `Remaining`.
+        /// `Original` before the assignment, and `Remaining` after it.
         when: &'static str,
-        /// The node.
         node: Arc<str>,
-        /// By name.
         left: Capacity,
     },
-    /// What was noticed meanwhile.
+    /// A message that upstream prints between the other lines.
     Message(String),
 }
 
@@ -75,11 +66,11 @@ impl fmt::Display for Told {
                 write!(f, "{phase}: {rsc} allocation score on {node}: {score}")
             }
             Self::Promotion { rsc, node, score } => {
-                let place = match node {
+                let location = match node {
                     Some(node) => format!("on {node}"),
                     None => "(inactive)".to_owned(),
                 };
-                write!(f, "{rsc} promotion score {place}: {}", readable_score(*score))
+                write!(f, "{rsc} promotion score {location}: {}", readable_score(*score))
             }
             Self::Utilization { phase, rsc, node, taken } => {
                 write!(f, "{phase}: {rsc} utilization on {node}:{}", listed(taken))
@@ -95,34 +86,37 @@ impl fmt::Display for Told {
 /// Collects the entries during assignment.
 #[derive(Debug)]
 pub(crate) struct ScoreLog {
-    telling: Telling,
-    told: Vec<Told>,
+    options: Telling,
+    entries: Vec<Told>,
 }
 
 impl ScoreLog {
-    pub(crate) fn new(telling: Telling) -> Self {
-        Self { telling, told: Vec::new() }
+    pub(crate) fn new(options: Telling) -> Self {
+        Self { options, entries: Vec::new() }
     }
 
     /// Returns the entries, followed by the messages that the later phases have produced.
     pub(crate) fn finish(mut self, cluster: &mut Cluster) -> Vec<Told> {
-        self.pass_messages_on(cluster);
-        self.told
+        self.flush_messages(cluster);
+        self.entries
     }
-}
 
-impl ScoreLog {
-    /// Tells the scores of a resource and of all that is in it.
-    pub(crate) fn tell_scores(&mut self, cluster: &mut Cluster, rsc: RscIdx, phase: &'static str) {
-        if self.telling.scores {
-            self.tell_scores_of(cluster, rsc, phase);
+    /// Records the scores of a resource and its children, here and in the ledger of reasons.
+    pub(crate) fn record_scores(
+        &mut self,
+        cluster: &mut Cluster,
+        rsc: RscIdx,
+        phase: &'static str,
+    ) {
+        if self.options.scores {
+            self.push_scores(cluster, rsc, phase);
         }
         if cluster.reasons.is_some() {
-            state_scores_of(cluster, rsc, phase);
+            record_scores_in_ledger(cluster, rsc, phase);
         }
     }
 
-    fn tell_scores_of(&mut self, cluster: &mut Cluster, rsc: RscIdx, phase: &'static str) {
+    fn push_scores(&mut self, cluster: &mut Cluster, rsc: RscIdx, phase: &'static str) {
         if cluster[rsc].is(RscFlags::REMOVED) {
             return;
         }
@@ -131,26 +125,25 @@ impl ScoreLog {
             let Some(entry) = cluster[rsc].allowed.get(node) else { continue };
             let (score, rsc, node) =
                 (entry.score, Arc::clone(&id), Arc::clone(&cluster[node].name));
-            self.tell(cluster, Told::Score { phase, rsc, node, score });
+            self.push(cluster, Told::Score { phase, rsc, node, score });
         }
         for child in cluster[rsc].children.clone() {
-            self.tell_scores_of(cluster, child, phase);
+            self.push_scores(cluster, child, phase);
         }
     }
 
-    pub(crate) fn tell_promotion_score(&mut self, cluster: &mut Cluster, instance: RscIdx) {
-        if !self.telling.scores {
+    pub(crate) fn record_promotion_score(&mut self, cluster: &mut Cluster, instance: RscIdx) {
+        if !self.options.scores {
             return;
         }
         let (rsc, score) = (Arc::clone(&cluster[instance].id), cluster[instance].sort_index);
         let node = cluster.location(instance, Whence::Assigned);
         let node = node.map(|node| Arc::clone(&cluster[node].name));
-        self.tell(cluster, Told::Promotion { rsc, node, score });
+        self.push(cluster, Told::Promotion { rsc, node, score });
     }
 
-    /// Tells what all nodes have left.
-    pub(crate) fn tell_capacities(&mut self, cluster: &mut Cluster, when: &'static str) {
-        if !self.telling.utilization {
+    pub(crate) fn record_capacities(&mut self, cluster: &mut Cluster, when: &'static str) {
+        if !self.options.utilization {
             return;
         }
         for node in cluster.node_order.clone() {
@@ -158,40 +151,39 @@ impl ScoreLog {
                 continue;
             }
             let (node, left) = (Arc::clone(&cluster[node].name), cluster[node].capacity.clone());
-            self.tell(cluster, Told::Capacity { when, node, left });
+            self.push(cluster, Told::Capacity { when, node, left });
         }
     }
 
-    /// Tells what a resource takes.
-    pub(crate) fn tell_utilization(&mut self, cluster: &mut Cluster, rsc: RscIdx, node: NodeIdx) {
-        if !self.telling.utilization {
+    pub(crate) fn record_utilization(&mut self, cluster: &mut Cluster, rsc: RscIdx, node: NodeIdx) {
+        if !self.options.utilization {
             return;
         }
         let (taken, node) = (cluster[rsc].utilization.clone(), Arc::clone(&cluster[node].name));
         let (phase, rsc) = ("pcmk__assign_resource", Arc::clone(&cluster[rsc].id));
-        self.tell(cluster, Told::Utilization { phase, rsc, node, taken });
+        self.push(cluster, Told::Utilization { phase, rsc, node, taken });
     }
 
-    /// Tells something, and before it what was noticed until then.
-    fn tell(&mut self, cluster: &mut Cluster, told: Told) {
-        self.pass_messages_on(cluster);
-        self.told.push(told);
+    /// Appends an entry after the messages that have accumulated since the previous one.
+    fn push(&mut self, cluster: &mut Cluster, entry: Told) {
+        self.flush_messages(cluster);
+        self.entries.push(entry);
     }
 
-    fn pass_messages_on(&mut self, cluster: &mut Cluster) {
-        if self.telling.scores || self.telling.utilization {
-            let noticed = std::mem::take(&mut cluster.messages);
-            self.told.extend(noticed.into_iter().map(Told::Message));
+    fn flush_messages(&mut self, cluster: &mut Cluster) {
+        if self.options.scores || self.options.utilization {
+            let messages = std::mem::take(&mut cluster.messages);
+            self.entries.extend(messages.into_iter().map(Told::Message));
         }
     }
 }
 
-fn state_scores_of(cluster: &mut Cluster, rsc: RscIdx, phase: &'static str) {
+fn record_scores_in_ledger(cluster: &mut Cluster, rsc: RscIdx, phase: &'static str) {
     if cluster[rsc].is(RscFlags::REMOVED) {
         return;
     }
     cluster.state_scores(rsc, phase);
     for child in cluster[rsc].children.clone() {
-        state_scores_of(cluster, child, phase);
+        record_scores_in_ledger(cluster, child, phase);
     }
 }

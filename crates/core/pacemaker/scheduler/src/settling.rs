@@ -33,8 +33,10 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
         && !mutant::active("SCHED-52/remove")
 }
 
-pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
-    let first = revision::plan(cluster, telling, &Layout::new());
+/// Simulates the following transitions, and plans for the placement that they end in. In a cycle,
+/// that is the placement which needs the fewest changes.
+pub(crate) fn plan(cluster: &Cluster, log_options: Telling) -> Plan {
+    let first = revision::plan(cluster, log_options, &Layout::new());
     let is_optional = |score: i32| score.abs() < INFINITY;
     let may_change = first.options.placement != Placement::Default
         || first.constraints.colocations.iter().any(|it| is_optional(it.score));
@@ -42,22 +44,23 @@ pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
     if !may_change || first.outcome() == current {
         return first;
     }
-    let (layouts, lasting) = follow(cluster, &first);
+    let (layouts, cycle_start) = simulate_transitions(cluster, &first);
     let changes = |layout: &&Layout| layout.iter().filter(|(id, it)| current[*id] != **it).count();
     let Some(target) =
-        layouts[lasting..].iter().min_by_key(changes).filter(|it| **it != layouts[0])
+        layouts[cycle_start..].iter().min_by_key(changes).filter(|it| **it != layouts[0])
     else {
         return first;
     };
     let mut pins = target.clone();
     pins.retain(|id, _| layouts.iter().any(|layout| !layout[id].is_empty()));
     // A pin hides why a resource is stopped, but such a resource may take another one's capacity.
-    let mut plans = [&pins, target].into_iter().map(|pins| revision::plan(cluster, telling, pins));
+    let mut plans =
+        [&pins, target].into_iter().map(|pins| revision::plan(cluster, log_options, pins));
     plans.find(|it| it.outcome() == *target).unwrap_or(first)
 }
 
 /// The layouts after this transition and the following ones, and the index from which they repeat.
-fn follow(cluster: &Cluster, first: &Plan) -> (Vec<Layout>, usize) {
+fn simulate_transitions(cluster: &Cluster, first: &Plan) -> (Vec<Layout>, usize) {
     let (mut layouts, mut next) = (vec![first.outcome()], first.executed_on(cluster));
     for _ in 0..MAX_TRANSITIONS {
         let plan = revision::plan(&next, Telling::default(), &Layout::new());
@@ -75,6 +78,7 @@ fn follow(cluster: &Cluster, first: &Plan) -> (Vec<Layout>, usize) {
 }
 
 impl Plan {
+    /// The placement after this plan's transition.
     fn outcome(&self) -> Layout {
         self.layout(|rsc| self.nodes_afterwards(rsc))
     }
@@ -91,8 +95,8 @@ impl Plan {
     /// Where a primitive is active once the graph has been executed.
     fn nodes_afterwards(&self, rsc: RscIdx) -> Vec<NodeIdx> {
         let is_executed = |task, node| {
-            self.latest_action(rsc, &task, Some(node)).is_some_and(|at| {
-                let action = &self.actions[at];
+            self.latest_action(rsc, &task, Some(node)).is_some_and(|idx| {
+                let action = &self.actions[idx];
                 action.is(ActionFlags::RUNNABLE) && !action.is(ActionFlags::OPTIONAL)
             })
         };

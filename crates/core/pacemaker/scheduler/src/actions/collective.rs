@@ -1,4 +1,5 @@
-//! Actions of what is made of others: groups, clones, bundles.
+//! Creates the actions of groups, clones and bundles: those of their members, and the
+//! pseudo-actions that mark the beginning and completion of a task.
 
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
@@ -8,9 +9,9 @@ use sched_model::{ActionFlags, ActionIdx, Kind, RscFlags, RscIdx};
 use super::ActionScheduler;
 use crate::common::resources::{instances_of, replicas};
 
-/// What instances are about to do.
+/// Whether any instance of a clone or bundle starts, stops, restarts or is active.
 #[derive(Debug, Clone, Copy, Default)]
-struct Doing {
+struct InstanceActivity {
     starting: bool,
     stopping: bool,
     restarting: bool,
@@ -40,9 +41,9 @@ impl ActionScheduler<'_> {
         let (mut promoting, mut demoting) = (false, false);
         for instance in instances.iter().copied() {
             self.create_actions(instance);
-            self.look_for_role_changes(instance, &mut promoting, &mut demoting);
+            self.find_role_changes(instance, &mut promoting, &mut demoting);
         }
-        self.notifications.create_promotable_actions(self.cluster, rsc, promoting, demoting);
+        self.notifications.add_promote_and_demote(self.cluster, rsc, promoting, demoting);
         for instance in instances {
             self.cluster[instance].priority = self.cluster[rsc].priority;
         }
@@ -68,26 +69,27 @@ impl ActionScheduler<'_> {
         }
     }
 
+    /// Creates the actions of the instances, and the start and stop pseudo-actions of `rsc`.
     fn create_instance_actions(&mut self, rsc: RscIdx, instances: &[RscIdx]) {
-        let mut doing = Doing::default();
+        let mut activity = InstanceActivity::default();
         for instance in instances.iter().copied() {
             self.create_actions(instance);
-            self.look_at_instance(instance, &mut doing);
+            self.add_instance_activity(instance, &mut activity);
         }
-        let start = self.cluster.pseudo_action(rsc, Task::Start, !doing.starting, true);
-        let started = self.cluster.pseudo_action(rsc, Task::Running, !doing.starting, false);
+        let start = self.cluster.pseudo_action(rsc, Task::Start, !activity.starting, true);
+        let started = self.cluster.pseudo_action(rsc, Task::Running, !activity.starting, false);
         self.cluster.actions[started].priority = INFINITY;
-        if doing.active || doing.starting {
+        if activity.active || activity.starting {
             self.cluster.actions[started].flags.set(ActionFlags::RUNNABLE);
         }
-        let stop = self.cluster.pseudo_action(rsc, Task::Stop, !doing.stopping, true);
-        let stopped = self.cluster.pseudo_action(rsc, Task::Stopped, !doing.stopping, true);
+        let stop = self.cluster.pseudo_action(rsc, Task::Stop, !activity.stopping, true);
+        let stopped = self.cluster.pseudo_action(rsc, Task::Stopped, !activity.stopping, true);
         self.cluster.actions[stopped].priority = INFINITY;
-        if !doing.restarting {
+        if !activity.restarting {
             self.cluster.actions[stop].flags.set(ActionFlags::MIGRATABLE);
         }
         if self.cluster[rsc].kind() == Kind::Clone {
-            self.notifications.notify_starts_and_stops(
+            self.notifications.add_start_and_stop(
                 self.cluster,
                 rsc,
                 (start, started),
@@ -96,14 +98,14 @@ impl ActionScheduler<'_> {
         }
     }
 
-    fn look_at_instance(&self, instance: RscIdx, doing: &mut Doing) {
-        if doing.starting && doing.stopping && doing.restarting && doing.active {
+    fn add_instance_activity(&self, instance: RscIdx, activity: &mut InstanceActivity) {
+        if activity.starting && activity.stopping && activity.restarting && activity.active {
             return;
         }
         let resource = &self.cluster[instance];
         if resource.kind() > Kind::Primitive {
             for child in &resource.children {
-                self.look_at_instance(*child, doing);
+                self.add_instance_activity(*child, activity);
             }
             return;
         }
@@ -114,30 +116,31 @@ impl ActionScheduler<'_> {
             }
             let action = &self.cluster.actions[*action];
             let needed = !action.is(ActionFlags::OPTIONAL);
-            let can_be = ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
+            let can_complete = ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
             match action.task {
                 Task::Start => starting |= needed && action.is(ActionFlags::RUNNABLE),
-                Task::Stop => stopping |= needed && action.flags.any(can_be),
+                Task::Stop => stopping |= needed && action.flags.any(can_complete),
                 _ => {}
             }
         }
-        doing.active |= !resource.running_on.is_empty();
-        doing.starting |= starting;
-        doing.stopping |= stopping;
-        doing.restarting |= starting && stopping;
+        activity.active |= !resource.running_on.is_empty();
+        activity.starting |= starting;
+        activity.stopping |= stopping;
+        activity.restarting |= starting && stopping;
     }
 
-    fn look_for_role_changes(&self, rsc: RscIdx, promoting: &mut bool, demoting: &mut bool) {
+    /// Sets `promoting` or `demoting` if a primitive in `rsc` has a required promotion or demotion.
+    fn find_role_changes(&self, rsc: RscIdx, promoting: &mut bool, demoting: &mut bool) {
         let resource = &self.cluster[rsc];
         for child in &resource.children {
-            self.look_for_role_changes(*child, promoting, demoting);
+            self.find_role_changes(*child, promoting, demoting);
         }
         if !resource.children.is_empty() {
             return;
         }
         let needed = |task: Task| {
-            resource.actions.iter().any(|at: &ActionIdx| {
-                let action = &self.cluster.actions[*at];
+            resource.actions.iter().any(|idx: &ActionIdx| {
+                let action = &self.cluster.actions[*idx];
                 !action.is(ActionFlags::OPTIONAL) && action.task == task
             })
         };

@@ -1,5 +1,7 @@
-//! Changes of the configuration: what runs with other parameters is restarted, reloaded,
-//! or its monitors are set up anew.
+//! Detects configuration changes by comparing the operation history with the configuration.
+//!
+//! A resource whose agent or parameters have changed is restarted or reloaded. A recurring
+//! operation is rescheduled if it has changed, and cancelled if it was removed.
 
 use pcmk_types::Task;
 use pcmk_types::interval::readable_interval;
@@ -13,12 +15,12 @@ use sched_model::{ActionFlags, Cluster, Kind, NodeIdx, Relation, RscFlags, RscId
 
 use super::primitive::schedule_cleanup;
 use super::recurring::cancel_action;
-use crate::constraints::{AddOrderings, End, Orderings};
+use crate::constraints::{AddOrderings, Endpoint, Orderings};
 use crate::detail_log::log_cancel;
 
 /// Compares the history of each available node with the configuration.
 pub(crate) fn check_config_changes(cluster: &mut Cluster, orderings: &mut Orderings) {
-    ConfigChecker { cluster, orderings }.handle_config_changes();
+    ConfigChecker { cluster, orderings }.check_all_nodes();
 }
 
 /// Runs the parameter checks that had to wait for the assignment of a bundle's containers.
@@ -27,7 +29,7 @@ pub(crate) fn run_deferred_checks(cluster: &mut Cluster, orderings: &mut Orderin
     let mut checker = ConfigChecker { cluster, orderings };
     // Upstream runs the newest check first.
     for check in checks.into_iter().rev() {
-        checker.check_parameters(check);
+        checker.run_deferred_check(check);
     }
 }
 
@@ -47,41 +49,42 @@ struct ConfigChecker<'a> {
 }
 
 impl AddOrderings for ConfigChecker<'_> {
-    fn add_order(&mut self, first: End, then: End, how: Relation) {
-        self.orderings.add(self.cluster, first, then, how);
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+        self.orderings.add(self.cluster, first, then, relation);
     }
 }
 
 impl ConfigChecker<'_> {
-    /// Compares what the history says with what is configured.
-    fn handle_config_changes(&mut self) {
+    fn check_all_nodes(&mut self) {
         for node in self.cluster.node_order.clone() {
             if !self.cluster[node].maintenance && !self.cluster.is_available(node) {
                 continue;
             }
             let name = std::sync::Arc::clone(&self.cluster[node].name);
             let states = &self.cluster.histories.states;
-            let Some(at) = states.iter().position(|state| state.name.as_ref() == Some(&name))
+            let Some(idx) = states.iter().position(|state| state.name.as_ref() == Some(&name))
             else {
                 continue;
             };
-            for entry in 0..self.cluster.histories.states[at].resources.len() {
-                let history = &self.cluster.histories.states[at].resources[entry];
+            for entry in 0..self.cluster.histories.states[idx].resources.len() {
+                let history = &self.cluster.histories.states[idx].resources[entry];
                 let Some(id) = history.id.clone().filter(|_| history.entries().len() > 0) else {
                     continue;
                 };
-                // The last of those that have the name is looked at first.
+                // Several instances may share a history name. Upstream checks the last one first.
                 let named = self.cluster.names.of(&id).to_vec();
                 for rsc in named.into_iter().rev() {
                     if self.cluster[rsc].kind() == Kind::Primitive {
-                        self.compare_history(rsc, node, (at, entry));
+                        self.compare_history(rsc, node, (idx, entry));
                     }
                 }
             }
         }
     }
 
-    fn compare_history(&mut self, rsc: RscIdx, node: NodeIdx, place: (usize, usize)) {
+    /// Checks one resource's history on a node. `position` holds the indices of the node's state
+    /// and of the resource's history in it.
+    fn compare_history(&mut self, rsc: RscIdx, node: NodeIdx, position: (usize, usize)) {
         if self.cluster[rsc].is(RscFlags::REMOVED) {
             if !self.cluster.is_anonymous_clone(self.cluster.uber_parent(rsc)) {
                 schedule_cleanup(self.cluster, self.orderings, rsc, node, false);
@@ -93,13 +96,13 @@ impl ConfigChecker<'_> {
             return;
         }
         let active = self.cluster[rsc].running_on.contains(&node);
-        if self.agent_changed(rsc, node, place, active) {
+        if self.check_agent(rsc, node, position, active) {
             schedule_cleanup(self.cluster, self.orderings, rsc, node, false);
         }
         if !active {
             return;
         }
-        let (state, entry) = place;
+        let (state, entry) = position;
         let sorted = self
             .cluster
             .histories
@@ -115,7 +118,9 @@ impl ConfigChecker<'_> {
         }
     }
 
-    fn agent_changed(
+    /// Schedules a restart if the class, provider or type of an active resource has changed.
+    /// Returns whether any of them has changed, even if the resource is inactive.
+    fn check_agent(
         &mut self,
         rsc: RscIdx,
         node: NodeIdx,
@@ -154,6 +159,7 @@ impl ConfigChecker<'_> {
         changes > 0
     }
 
+    /// Checks one history entry of an active resource.
     fn compare_operation(&mut self, rsc: RscIdx, node: NodeIdx, id: EntryId) {
         let entry = &self.cluster.histories[id];
         let interval_ms = entry.interval_ms;
@@ -170,12 +176,13 @@ impl ConfigChecker<'_> {
         if interval_ms == 0 && !shows_parameters {
             return;
         }
+        // The address of a bundle's connection is known only after its container is assigned.
         if self.cluster.needs_replica_address(rsc) {
             let check =
                 sched_model::cluster::ParamCheck { rsc, node, entry: id, last_failure: false };
             self.cluster.param_checks.push(check);
         } else {
-            self.forget_if_changed(rsc, node, id);
+            self.clear_failures_if_changed(rsc, node, id);
         }
     }
 
@@ -188,6 +195,8 @@ impl ConfigChecker<'_> {
         entry.task == Some(Task::Demote) && !self.cluster[rsc].is(RscFlags::FAILED) && !is_missed
     }
 
+    /// Cancels the recurring operation of a history entry, after the resource's stop if there is
+    /// one.
     fn schedule_cancel(&mut self, rsc: RscIdx, node: NodeIdx, id: EntryId) {
         let entry = &self.cluster.histories[id];
         let task = entry.task.clone().unwrap_or_default();
@@ -200,8 +209,9 @@ impl ConfigChecker<'_> {
         self.order_before(rsc, Task::Stop, cancel, Relation::ORDERED);
     }
 
-    /// Acts on it where an operation ran with other parameters than are configured.
-    fn operation_changed(&mut self, rsc: RscIdx, node: NodeIdx, id: EntryId) -> bool {
+    /// Schedules a restart, reload, new monitor or cancellation if an operation was executed with a
+    /// definition other than the current one. Returns whether the definition has changed.
+    fn check_parameters_of_entry(&mut self, rsc: RscIdx, node: NodeIdx, id: EntryId) -> bool {
         let entry = &self.cluster.histories[id];
         let interval_ms = entry.interval_ms;
         let task = entry.task.clone().unwrap_or_default();
@@ -211,18 +221,19 @@ impl ConfigChecker<'_> {
             }
             return true;
         }
-        let once = matches!(task, Task::Monitor | Task::MigrateFrom | Task::Promote | Task::Demote);
-        let task = if interval_ms == 0 && once { &Task::Start } else { &task };
+        let counts_as_start =
+            matches!(task, Task::Monitor | Task::MigrateFrom | Task::Promote | Task::Demote);
+        let task = if interval_ms == 0 && counts_as_start { &Task::Start } else { &task };
         let digest = self.cluster.compare_digest(rsc, id, node);
         if self.only_private_changed(id, &digest) {
-            let told = format!(
+            let message = format!(
                 "Only 'private' parameters to {}-interval {task} for {} on {} changed: {}",
                 readable_interval(interval_ms),
                 self.cluster[rsc].id,
                 self.cluster[node].name,
                 self.cluster.histories[id].magic().unwrap_or("(null)")
             );
-            self.cluster.messages.push(told);
+            self.cluster.messages.push(message);
             return false;
         }
         if matches!(digest.verdict, Verdict::Restart | Verdict::Mismatch) {
@@ -252,12 +263,13 @@ impl ConfigChecker<'_> {
         true
     }
 
+    /// A sanitized input has masked secrets, so a difference in them alone is not a change.
     fn only_private_changed(&self, id: EntryId, digest: &Digest) -> bool {
-        let was = self.cluster.histories[id].secure_digest();
+        let recorded = self.cluster.histories[id].secure_digest();
         self.cluster.sanitized
             && digest.verdict != Verdict::Match
-            && was.is_some()
-            && digest.secure.as_deref() == was
+            && recorded.is_some()
+            && digest.secure.as_deref() == recorded
     }
 
     fn force_restart(&mut self, rsc: RscIdx, task: &Task, interval_ms: u32, node: NodeIdx) {
@@ -287,17 +299,17 @@ impl ConfigChecker<'_> {
         self.cluster[rsc].flags.set(RscFlags::RELOAD);
         let reload = self.cluster.task_action(rsc, Task::ReloadAgent, Some(node), false);
         self.cluster.actions[reload].because(Some("resource definition change"), false);
-        let how = Relation::ORDERED | Relation::THEN_CANCELS_FIRST;
+        let relation = Relation::ORDERED | Relation::THEN_CANCELS_FIRST;
         for task in [Task::Stop, Task::Demote] {
-            let then = End::of_task(rsc, task);
-            self.add_order(End::of(reload), then, how);
+            let then = Endpoint::of_task(rsc, task);
+            self.add_order(Endpoint::of_action(reload), then, relation);
         }
     }
 
-    fn check_parameters(&mut self, check: ParamCheck) {
+    fn run_deferred_check(&mut self, check: ParamCheck) {
         let ParamCheck { rsc, node, entry, last_failure } = check;
         if !last_failure {
-            self.forget_if_changed(rsc, node, entry);
+            self.clear_failures_if_changed(rsc, node, entry);
         } else if !matches!(
             self.cluster.compare_digest(rsc, entry, node).verdict,
             Verdict::Unknown | Verdict::Match
@@ -306,9 +318,9 @@ impl ConfigChecker<'_> {
         }
     }
 
-    /// Failures of an operation that was defined otherwise count no longer.
-    fn forget_if_changed(&mut self, rsc: RscIdx, node: NodeIdx, entry: EntryId) {
-        if self.operation_changed(rsc, node, entry)
+    /// Checks an entry's parameters. Failures under the old definition no longer count.
+    fn clear_failures_if_changed(&mut self, rsc: RscIdx, node: NodeIdx, entry: EntryId) {
+        if self.check_parameters_of_entry(rsc, node, entry)
             && self.cluster.failures(node, rsc, OWN_FAILURES, None).count != 0
         {
             self.cluster.clear_failcount(rsc, node, "action definition changed");
@@ -324,12 +336,12 @@ impl ConfigChecker<'_> {
                 && self.cluster.failures(node, rsc, OWN_FAILURES, None).count != 0
             {
                 let clear = self.cluster.clear_failcount(rsc, node, "it is orphaned");
-                let stop = End::of_task(rsc, Task::Stop);
-                self.add_order(End::of(clear), stop, Relation::ORDERED);
+                let stop = Endpoint::of_task(rsc, Task::Stop);
+                self.add_order(Endpoint::of_action(clear), stop, Relation::ORDERED);
             }
         }
     }
 }
 
-/// Failures that count, those of what is inside left out.
+/// Counts the unexpired failures of a resource, without those of the resources that it contains.
 const OWN_FAILURES: Counting = Counting { effective: true, fillers: false };

@@ -1,4 +1,4 @@
-//! Fencing and shutdown of nodes.
+//! Schedules the fencing and shutdown of nodes, and orders the actions of resources with them.
 
 use pcmk_types::Task;
 use sched_model::role::Requires;
@@ -6,11 +6,11 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, Relation, RscF
 
 use crate::common::nodes::fencing_hold;
 use crate::common::remote::is_out_of_reach;
-use crate::constraints::{AddOrderings, End, Orderings};
+use crate::constraints::{AddOrderings, Endpoint, Orderings};
 use crate::detail_log::log_implicit_stop;
 use crate::notifications::notify_after_fencing;
 
-const PLACE: &str = "schedule_fencing_and_shutdowns";
+const LOG_FUNCTION: &str = "schedule_fencing_and_shutdowns";
 
 /// Schedules the fencing of unclean nodes and the shutdown of the nodes that have requested it.
 pub(crate) fn schedule_fencing_and_shutdowns(cluster: &mut Cluster, orderings: &mut Orderings) {
@@ -23,8 +23,8 @@ struct FencingScheduler<'a> {
 }
 
 impl AddOrderings for FencingScheduler<'_> {
-    fn add_order(&mut self, first: End, then: End, how: Relation) {
-        self.orderings.add(self.cluster, first, then, how);
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+        self.orderings.add(self.cluster, first, then, relation);
     }
 }
 
@@ -36,7 +36,7 @@ impl FencingScheduler<'_> {
         let (mut fencings, mut shutdowns) = (Vec::new(), Vec::new());
         if !have_managed {
             let text = "No fencing will be done until there are resources to manage";
-            self.cluster.reports.notice(PLACE, text);
+            self.cluster.reports.notice(LOG_FUNCTION, text);
         }
         let mut integrity_lost = false;
         for node in self.cluster.node_order.clone() {
@@ -74,7 +74,7 @@ impl FencingScheduler<'_> {
                 && self.cluster[node].online
                 && self.cluster[node].shutdown
             {
-                let down = self.shut_down(node);
+                let down = self.schedule_shutdown(node);
                 if is_dc {
                     dc_down = Some(down);
                 } else {
@@ -85,11 +85,11 @@ impl FencingScheduler<'_> {
                 integrity_lost = true;
                 let text =
                     format!("Node {} is unclean but cannot be fenced", self.cluster[node].name);
-                self.cluster.reports.config_warning(PLACE, text);
+                self.cluster.reports.config_warning(LOG_FUNCTION, text);
             }
         }
         if integrity_lost {
-            self.tell_of_integrity();
+            self.report_unfenceable_nodes();
         }
         if let Some(dc_down) = dc_down {
             self.order_dc_last(dc_down, &shutdowns, &fencings);
@@ -113,15 +113,15 @@ impl FencingScheduler<'_> {
         }
     }
 
-    fn tell_of_integrity(&self) {
+    fn report_unfenceable_nodes(&self) {
         if !self.cluster.options.fencing {
             let text = "Resource functionality and data integrity cannot be guaranteed (configure, \
                         enable, and test fencing to correct this)";
-            self.cluster.reports.config_warning(PLACE, text);
+            self.cluster.reports.config_warning(LOG_FUNCTION, text);
         } else if !self.cluster.quorate {
             let text = "Unclean nodes will not be fenced until quorum is attained or \
                         no-quorum-policy is set to ignore";
-            self.cluster.reports.notice(PLACE, text);
+            self.cluster.reports.notice(LOG_FUNCTION, text);
         }
     }
 
@@ -131,11 +131,12 @@ impl FencingScheduler<'_> {
         }
     }
 
-    fn shut_down(&mut self, node: NodeIdx) -> ActionIdx {
+    /// Creates a node's shutdown action, which waits for the stops on that node.
+    fn schedule_shutdown(&mut self, node: NodeIdx) -> ActionIdx {
         let key = format!("do_shutdown-{}", self.cluster[node].name);
         let down = self.cluster.cluster_action(&key, Task::DoShutdown, Some(node), false);
-        for at in self.cluster.actions.latest_first() {
-            let action = &self.cluster.actions[at];
+        for idx in self.cluster.actions.latest_first() {
+            let action = &self.cluster.actions[idx];
             let Some(rsc) = action.rsc else { continue };
             if action.node != Some(node)
                 || action.task != Task::Stop
@@ -145,14 +146,15 @@ impl FencingScheduler<'_> {
             {
                 continue;
             }
-            self.cluster.actions[at].flags.clear(ActionFlags::OPTIONAL);
-            let how = Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS;
-            self.add_order(End::of(at), End::of(down), how);
+            self.cluster.actions[idx].flags.clear(ActionFlags::OPTIONAL);
+            let relation = Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS;
+            self.add_order(Endpoint::of_action(idx), Endpoint::of_action(down), relation);
         }
         self.cluster.actions[down].set_meta("op_no_wait", "true");
         down
     }
 
+    /// A guest is fenced by stopping its container, so its fencing is only a pseudo-action.
     fn fence_guest(&mut self, node: NodeIdx) {
         let container = self.cluster.guest_container(node);
         let stop = container.and_then(|rsc| self.cluster.latest_action(rsc, &Task::Stop, None));
@@ -163,6 +165,7 @@ impl FencingScheduler<'_> {
         self.cluster.actions[fencing].flags.set(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
         let implies = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::FIRST_IMPLIES_THEN;
         if let Some(stop) = stop {
+            // If the container's stop is implied by the fencing of its host, wait for that instead.
             let host = self.cluster.actions[stop]
                 .node
                 .filter(|_| self.cluster.actions[stop].is(ActionFlags::PSEUDO));
@@ -179,17 +182,17 @@ impl FencingScheduler<'_> {
         self.order_around_fencing(fencing, node);
     }
 
-    /// Orders what resources do around the fencing of a node.
+    /// Orders the actions of all resources with the fencing of `target`.
     fn order_around_fencing(&mut self, fencing: ActionIdx, target: NodeIdx) {
         for rsc in self.cluster.top.clone() {
-            self.order_rsc_around(rsc, fencing, target);
+            self.order_resource_around_fencing(rsc, fencing, target);
         }
     }
 
-    fn order_rsc_around(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
+    fn order_resource_around_fencing(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
         if !self.cluster[rsc].children.is_empty() {
             for child in self.cluster[rsc].children.clone() {
-                self.order_rsc_around(child, fencing, target);
+                self.order_resource_around_fencing(child, fencing, target);
             }
         } else if self.cluster[rsc].is(RscFlags::MANAGED) {
             self.order_starts_after(rsc, fencing, target);
@@ -197,6 +200,8 @@ impl FencingScheduler<'_> {
         }
     }
 
+    /// Whether the resource has been probed on a node. One probe covers all instances of an
+    /// anonymous clone.
     fn is_known_on(&self, rsc: RscIdx, node: NodeIdx) -> bool {
         let resource = &self.cluster[rsc];
         let by_clone = || {
@@ -208,16 +213,18 @@ impl FencingScheduler<'_> {
         resource.known_on.contains(node) || (resource.kind() == Kind::Primitive && by_clone())
     }
 
+    /// Orders the actions that require fencing after it. With `requires=quorum`, a start waits only
+    /// if the resource's state on the target is unknown.
     fn order_starts_after(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
         if is_out_of_reach(self.cluster, self.cluster.uber_parent(rsc), target) {
             return;
         }
-        for at in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
-            let how = match self.cluster.actions[at].needs {
+        for idx in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
+            let relation = match self.cluster.actions[idx].needs {
                 Requires::Nothing => continue,
                 Requires::Fencing => Relation::ORDERED,
                 Requires::Quorum => {
-                    let waits = self.cluster.actions[at].task == Task::Start
+                    let waits = self.cluster.actions[idx].task == Task::Start
                         && self.cluster[rsc].allowed.has(target)
                         && !self.is_known_on(rsc, target);
                     if !waits {
@@ -226,10 +233,12 @@ impl FencingScheduler<'_> {
                     Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS
                 }
             };
-            self.cluster.actions.order(fencing, at, how);
+            self.cluster.actions.order(fencing, idx, relation);
         }
     }
 
+    /// Turns the stops and demotions on the target into pseudo-actions, because fencing implies
+    /// them.
     fn order_stops_after(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
         let implied =
             self.cluster[rsc].is(RscFlags::NEEDS_FENCING) || self.cluster.is_guest(target);
@@ -265,8 +274,8 @@ impl FencingScheduler<'_> {
             }
             self.cluster.actions[demote].flags.set(by_fencing);
             if !self.cluster.is_bundled(rsc) && implied {
-                let how = Relation::GUEST_ALLOWED | Relation::ORDERED;
-                self.cluster.actions.order(fencing, demote, how);
+                let relation = Relation::GUEST_ALLOWED | Relation::ORDERED;
+                self.cluster.actions.order(fencing, demote, relation);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Live migration.
+//! Creates the actions of live migrations.
 
 use pcmk_types::Task;
 use sansio::mutant;
@@ -9,7 +9,7 @@ use super::primitive::schedule_cleanup;
 use crate::constraints::AddOrderings;
 
 impl ActionScheduler<'_> {
-    /// Whether a resource can be migrated from where it is to where it will be.
+    /// Whether a resource can migrate live from `current` to its assigned node.
     pub(super) fn can_migrate(&self, rsc: RscIdx, current: Option<NodeIdx>) -> bool {
         let resource = &self.cluster[rsc];
         let clean = |node: Option<NodeIdx>| node.is_some_and(|node| !self.cluster[node].unclean);
@@ -43,8 +43,8 @@ impl ActionScheduler<'_> {
             && !(mutant::active("SCHED-35/weaken") && self.cluster[rsc].parent.is_none())
     }
 
-    /// Stops what a migration left where it came from.
-    pub(super) fn abort_migration(&mut self, rsc: RscIdx, source: NodeIdx) {
+    /// Stops the resource on the source of a migration that has completed except for that stop.
+    pub(super) fn stop_dangling_migration(&mut self, rsc: RscIdx, source: NodeIdx) {
         let stop = self.cluster.task_action(rsc, Task::Stop, Some(source), false);
         self.cluster.actions[stop].flags.set(ActionFlags::MIGRATION_ABORT);
         if self.removes_after_stop(rsc) {
@@ -52,13 +52,16 @@ impl ActionScheduler<'_> {
         }
     }
 
+    /// Creates `migrate_to` and `migrate_from`, or only the latter for a partial migration. The
+    /// start becomes a pseudo-action, and the ordering phase makes it real again if the migration
+    /// is blocked.
     pub(super) fn create_migration(&mut self, rsc: RscIdx, current: NodeIdx) {
         let Some(target) = self.cluster[rsc].assigned_node() else { return };
-        let begun = self.cluster[rsc].partial_target.is_some();
+        let is_partial = self.cluster[rsc].partial_target.is_some();
         let start = self.cluster.task_action(rsc, Task::Start, Some(target), true);
         let stop = self.cluster.task_action(rsc, Task::Stop, Some(current), true);
-        let to =
-            (!begun).then(|| self.cluster.task_action(rsc, Task::MigrateTo, Some(current), true));
+        let to = (!is_partial)
+            .then(|| self.cluster.task_action(rsc, Task::MigrateTo, Some(current), true));
         let from = self.cluster.task_action(rsc, Task::MigrateFrom, Some(target), true);
         self.cluster.actions[start].flags.set(ActionFlags::MIGRATABLE | ActionFlags::PSEUDO);
         self.cluster.actions[stop].flags.set(ActionFlags::MIGRATABLE);
@@ -83,15 +86,15 @@ impl ActionScheduler<'_> {
         self.order_own(rsc, Task::MigrateFrom, Task::Stop, blocks);
         self.order_own(rsc, Task::MigrateFrom, Task::Start, blocks | Relation::FIRST_ELSE_THEN);
         if let Some(to) = to {
-            self.name_migration(to, current, target);
+            self.set_migration_nodes(to, current, target);
             if !self.cluster[rsc].is_remote_node {
                 self.cluster.actions[to].set_meta("record-pending", "true");
             }
         }
-        self.name_migration(from, current, target);
+        self.set_migration_nodes(from, current, target);
     }
 
-    fn name_migration(&mut self, action: ActionIdx, source: NodeIdx, target: NodeIdx) {
+    fn set_migration_nodes(&mut self, action: ActionIdx, source: NodeIdx, target: NodeIdx) {
         let names = [source, target].map(|node| self.cluster[node].name.to_string());
         self.cluster.actions[action].set_meta("migrate_source", &names[0]);
         self.cluster.actions[action].set_meta("migrate_target", &names[1]);

@@ -1,4 +1,7 @@
-//! Actions: what brings each resource to where it is to be.
+//! Creates the actions that a transition may need, and adds the orderings between them.
+//!
+//! Many actions are created as optional. The ordering phase decides which are required and
+//! runnable.
 
 mod collective;
 pub(crate) mod config_changes;
@@ -12,7 +15,7 @@ pub(crate) mod remote;
 use sched_model::{ActionIdx, Cluster, Kind, NodeIdx, Relation, RscFlags, RscIdx};
 
 use self::recurring::UnpromotedOp;
-use crate::constraints::{AddOrderings, End, Orderings};
+use crate::constraints::{AddOrderings, Endpoint, Orderings};
 use crate::notifications::Notifications;
 
 /// What the later phases need to know about the resources' actions, apart from the actions themselves.
@@ -47,13 +50,13 @@ struct ActionScheduler<'a> {
 }
 
 impl AddOrderings for ActionScheduler<'_> {
-    fn add_order(&mut self, first: End, then: End, how: Relation) {
-        self.orderings.add(self.cluster, first, then, how);
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+        self.orderings.add(self.cluster, first, then, relation);
     }
 }
 
 impl ActionScheduler<'_> {
-    /// Makes the actions that bring a resource to its next role.
+    /// Creates the actions that take a resource to its next role and assigned node.
     fn create_actions(&mut self, rsc: RscIdx) {
         match self.cluster[rsc].kind() {
             Kind::Primitive => self.create_primitive_actions(rsc),
@@ -64,20 +67,21 @@ impl ActionScheduler<'_> {
     }
 }
 
-/// What needs a node unfenced waits for that.
+/// Orders an action after the unfencing of its node, if the resource requires unfencing or is a
+/// fence device. The unfencing becomes required if the node has never been unfenced.
 fn order_after_unfencing(
     cluster: &mut Cluster,
     rsc: RscIdx,
     node: NodeIdx,
     action: ActionIdx,
-    how: Relation,
+    relation: Relation,
 ) {
     let device = cluster[rsc].is(RscFlags::FENCE_DEVICE) && cluster.options.unfencing;
     if !device && !cluster[rsc].is(RscFlags::NEEDS_UNFENCING) {
         return;
     }
     let unfence = cluster.fence_op(node, Some("on"), true, None, false);
-    cluster.actions.order(unfence, action, how);
+    cluster.actions.order(unfence, action, relation);
     if cluster.own_attr(node, "#node-unfenced").is_none_or(|unfenced| unfenced == "0") {
         let reason = format!("required by {} {}", cluster[rsc].id, cluster.actions[action].task);
         cluster.trigger_unfencing(None, Some(node), &reason, None);

@@ -1,4 +1,7 @@
-//! Actions of a primitive: from its role to its next, step by step.
+//! Creates the actions of a primitive.
+//!
+//! The primitive is first taken down to `Stopped` and back up to its current role, with actions
+//! that are optional unless it must move or restart. From there it is taken to its next role.
 
 use pcmk_types::Task;
 use sansio::mutant;
@@ -6,22 +9,22 @@ use sched_model::role::MultiplyActive;
 use sched_model::{ActionFlags, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
 use super::{ActionScheduler, order_after_unfencing};
-use crate::constraints::{End, Orderings};
+use crate::constraints::{Endpoint, Orderings};
 use crate::detail_log::{log_broken_migration, log_if_not_unfenced};
 
-/// What changes a role by one step.
+/// The action that leads from one role to an adjacent one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Step {
+enum RoleStep {
     Stop,
     Start,
     Promote,
     Demote,
-    /// The roles make no sense, and nothing is done.
-    Nonsense,
+    /// The roles are not adjacent, so no action is created.
+    Invalid,
 }
 
-/// The role that is the next on the way to another.
-fn role_on_the_way(from: Role, to: Role) -> Role {
+/// The first role after `from` on the way to `to`.
+fn next_role_towards(from: Role, to: Role) -> Role {
     use Role::{Promoted, Started, Stopped, Unknown, Unpromoted};
     match (from, to) {
         (Unknown, Unknown) => Unknown,
@@ -33,74 +36,78 @@ fn role_on_the_way(from: Role, to: Role) -> Role {
     }
 }
 
-/// What brings a role to the next; nothing where it is there.
-fn step(from: Role, to: Role) -> Option<Step> {
+/// The action between two adjacent roles, or `None` if none is needed.
+fn step_between(from: Role, to: Role) -> Option<RoleStep> {
     use Role::{Promoted, Started, Stopped, Unknown, Unpromoted};
     match (from, to) {
         (Stopped, Stopped)
         | (Started, Started | Unpromoted)
         | (Unpromoted, Unpromoted)
         | (Promoted, Promoted) => None,
-        (Unknown | Started | Unpromoted, Stopped) | (Unpromoted, Started) => Some(Step::Stop),
-        (Stopped, Started | Unpromoted) => Some(Step::Start),
-        (Started | Unpromoted, Promoted) => Some(Step::Promote),
-        (Promoted, Stopped | Started | Unpromoted) => Some(Step::Demote),
-        _ => Some(Step::Nonsense),
+        (Unknown | Started | Unpromoted, Stopped) | (Unpromoted, Started) => Some(RoleStep::Stop),
+        (Stopped, Started | Unpromoted) => Some(RoleStep::Start),
+        (Started | Unpromoted, Promoted) => Some(RoleStep::Promote),
+        (Promoted, Stopped | Started | Unpromoted) => Some(RoleStep::Demote),
+        _ => Some(RoleStep::Invalid),
     }
 }
 
-/// What is found out about a resource before its actions are made.
-struct Move {
+/// How a primitive gets from its current node to its assigned one.
+struct MoveDecision {
     current: Option<NodeIdx>,
     moving: bool,
     migrates: bool,
-    stop: bool,
-    promote: bool,
+    /// The stop and the start are required, as for a move or a recovery.
+    needs_stop: bool,
+    /// The promotion is required although the resource is already promoted.
+    needs_promote: bool,
 }
 
 impl ActionScheduler<'_> {
     pub(super) fn create_primitive_actions(&mut self, rsc: RscIdx) {
         if self.cluster[rsc].next_role == Role::Unknown {
-            let placed = self.cluster[rsc].assigned.is_some();
-            self.cluster[rsc].next_role = if placed { Role::Started } else { Role::Stopped };
+            let is_assigned = self.cluster[rsc].assigned.is_some();
+            self.cluster[rsc].next_role = if is_assigned { Role::Started } else { Role::Stopped };
         }
-        let mut decision = self.look_at_move(rsc);
+        let mut decision = self.decide_move(rsc);
         if self.cluster[rsc].is(RscFlags::START_PENDING) {
             let node = self.cluster[rsc].assigned_node();
             let start = self.cluster.task_action(rsc, Task::Start, node, true);
             self.cluster.actions[start].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
         }
         if decision.moving {
-            // Stopped where it is anyway.
+            // A move already requires the stop.
         } else if self.cluster[rsc].is(RscFlags::FAILED) {
             if self.cluster[rsc].is(RscFlags::STOP_IF_FAILED) {
-                decision.stop = true;
+                decision.needs_stop = true;
             } else {
-                decision.promote = self.cluster[rsc].next_role == Role::Promoted;
+                decision.needs_promote = self.cluster[rsc].next_role == Role::Promoted;
             }
         } else if self.cluster[rsc].is(RscFlags::BLOCKED) {
-            decision.stop = true;
+            decision.needs_stop = true;
         } else if self.cluster[rsc].role > Role::Started
             && decision.current.is_some()
             && self.cluster[rsc].assigned.is_some()
         {
             let node = self.cluster[rsc].assigned_node();
             let start = self.cluster.task_action(rsc, Task::Start, node, true);
-            decision.stop |= !self.cluster.actions[start].is(ActionFlags::OPTIONAL);
+            decision.needs_stop |= !self.cluster.actions[start].is(ActionFlags::OPTIONAL);
         }
-        decision.promote |= self.repeats_promotion(rsc);
-        self.restart(rsc, &decision);
-        self.go_to_next_role(rsc);
+        decision.needs_promote |= self.repeats_promotion(rsc);
+        self.schedule_restart(rsc, &decision);
+        self.schedule_role_change(rsc);
         self.create_recurring(rsc);
         if let Some(current) = decision.current.filter(|_| decision.migrates) {
             self.create_migration(rsc, current);
         }
     }
 
-    fn look_at_move(&mut self, rsc: RscIdx) -> Move {
+    /// Decides whether the resource moves or migrates, and how to recover it if it is active on
+    /// several nodes or its migration was interrupted.
+    fn decide_move(&mut self, rsc: RscIdx) -> MoveDecision {
         let (current, all, clean) = self.cluster.active_node(rsc);
         for node in self.cluster[rsc].dangling.clone() {
-            self.abort_migration(rsc, node);
+            self.stop_dangling_migration(rsc, node);
         }
         let assigned = self.cluster[rsc].assigned_node();
         let moving = current.is_some()
@@ -108,10 +115,11 @@ impl ActionScheduler<'_> {
             && current != assigned
             && self.cluster[rsc].next_role >= Role::Started;
         let migrates = moving && self.can_migrate(rsc, current);
-        let mut decision = Move { current, moving, migrates, stop: moving, promote: false };
+        let mut decision =
+            MoveDecision { current, moving, migrates, needs_stop: moving, needs_promote: false };
         let resource = &self.cluster[rsc];
         let (source, target) = (resource.partial_source, resource.partial_target);
-        let mut multiply = false;
+        let mut is_multiply_active = false;
         if source.is_some()
             && target.is_some()
             && migrates
@@ -119,26 +127,26 @@ impl ActionScheduler<'_> {
             && current == source
             && assigned == target
         {
-            // The migration goes on.
+            // The partial migration can continue.
         } else if source.is_some() || target.is_some() {
             log_broken_migration(self.cluster, rsc, all);
-            decision.stop = true;
+            decision.needs_stop = true;
             decision.migrates = false;
             let resource = &mut self.cluster[rsc];
             (resource.partial_source, resource.partial_target) = (None, None);
         } else {
             let counted = if resource.is(RscFlags::NEEDS_FENCING) { all } else { clean };
-            multiply = counted > 1;
+            is_multiply_active = counted > 1;
         }
-        if multiply {
-            self.tell_multiply_active(
+        if is_multiply_active {
+            self.report_multiply_active(
                 rsc,
                 if self.cluster[rsc].is(RscFlags::NEEDS_FENCING) { all } else { clean },
             );
             match self.cluster[rsc].multiply_active {
-                MultiplyActive::Restart => decision.stop = true,
+                MultiplyActive::Restart => decision.needs_stop = true,
                 MultiplyActive::Unexpected => {
-                    decision.stop = true;
+                    decision.needs_stop = true;
                     self.cluster[rsc].flags.set(RscFlags::STOP_UNEXPECTED);
                 }
                 _ => {}
@@ -149,75 +157,86 @@ impl ActionScheduler<'_> {
         decision
     }
 
-    fn tell_multiply_active(&self, rsc: RscIdx, count: usize) {
+    fn report_multiply_active(&self, rsc: RscIdx, count: usize) {
         let resource = &self.cluster[rsc];
         let class = resource.def.class().unwrap_or("Untyped");
-        let how = match resource.multiply_active {
+        let response = match resource.multiply_active {
             MultiplyActive::Restart => "attempting recovery",
             MultiplyActive::Stop => "stopping all active instances",
             MultiplyActive::Block => "waiting for an administrator",
             MultiplyActive::Unexpected => "stopping unexpected instances",
         };
-        let text =
-            format!("{class} resource {} might be active on {count} nodes ({how})", resource.id);
+        let text = format!(
+            "{class} resource {} might be active on {count} nodes ({response})",
+            resource.id
+        );
         self.cluster.reports.error("pcmk__primitive_create_actions", text);
         let text = "For more information, see \"What are multiply active resources?\" at \
                     https://projects.clusterlabs.org/w/clusterlabs/faq/";
         self.cluster.reports.notice("pcmk__primitive_create_actions", text);
     }
 
-    /// Stops a resource where it is, and brings it back to its role where it will be.
-    fn restart(&mut self, rsc: RscIdx, decision: &Move) {
+    /// Creates the actions that stop the resource on its current node and restore its role on the
+    /// assigned node. They are optional unless `decision` requires them.
+    fn schedule_restart(&mut self, rsc: RscIdx, decision: &MoveDecision) {
         self.cluster[rsc].flags.set(RscFlags::RESTARTING);
         let mut role = self.cluster[rsc].role;
         while role != Role::Stopped {
-            let next = role_on_the_way(role, Role::Stopped);
-            let Some(step) = step(role, next) else { break };
-            self.take(step, rsc, decision.current, !decision.stop);
+            let next = next_role_towards(role, Role::Stopped);
+            let Some(step) = step_between(role, next) else { break };
+            self.schedule_step(step, rsc, decision.current, !decision.needs_stop);
             role = next;
         }
         while self.cluster[rsc].role <= self.cluster[rsc].next_role
             && role != self.cluster[rsc].role
             && !self.cluster[rsc].is(RscFlags::BLOCKED)
         {
-            let next = role_on_the_way(role, self.cluster[rsc].role);
-            let required = decision.stop || (next == Role::Promoted && decision.promote);
-            let Some(step) = step(role, next) else { break };
+            let next = next_role_towards(role, self.cluster[rsc].role);
+            let required =
+                decision.needs_stop || (next == Role::Promoted && decision.needs_promote);
+            let Some(step) = step_between(role, next) else { break };
             let node = self.cluster[rsc].assigned_node();
-            self.take(step, rsc, node, !required);
+            self.schedule_step(step, rsc, node, !required);
             role = next;
         }
         self.cluster[rsc].flags.clear(RscFlags::RESTARTING);
     }
 
-    fn go_to_next_role(&mut self, rsc: RscIdx) {
+    /// Creates the required actions that lead from the current role to the next.
+    fn schedule_role_change(&mut self, rsc: RscIdx) {
         let mut role = self.cluster[rsc].role;
         while role != self.cluster[rsc].next_role {
-            let next = role_on_the_way(role, self.cluster[rsc].next_role);
-            let Some(step) = step(role, next) else { break };
+            let next = next_role_towards(role, self.cluster[rsc].next_role);
+            let Some(step) = step_between(role, next) else { break };
             let node = self.cluster[rsc].assigned_node();
-            self.take(step, rsc, node, false);
+            self.schedule_step(step, rsc, node, false);
             role = next;
         }
     }
 
-    fn take(&mut self, step: Step, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
+    fn schedule_step(
+        &mut self,
+        step: RoleStep,
+        rsc: RscIdx,
+        node: Option<NodeIdx>,
+        optional: bool,
+    ) {
         match step {
-            Step::Stop => self.stop(rsc, optional),
-            Step::Start => self.start(rsc, node, optional),
-            Step::Promote => self.promote(rsc, node, optional),
-            Step::Demote => {
+            RoleStep::Stop => self.schedule_stop(rsc, optional),
+            RoleStep::Start => self.schedule_start(rsc, node, optional),
+            RoleStep::Promote => self.schedule_promote(rsc, node, optional),
+            RoleStep::Demote => {
                 for node in self.cluster[rsc].running_on.clone() {
                     if !self.is_expected_on(rsc, Some(node)) {
                         self.cluster.task_action(rsc, Task::Demote, Some(node), optional);
                     }
                 }
             }
-            Step::Nonsense => {}
+            RoleStep::Invalid => {}
         }
     }
 
-    /// Whether a resource that is active more than once is left alone on a node.
+    /// Whether `multiple-active=stop_unexpected` leaves the resource running on this node.
     fn is_expected_on(&self, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
         let resource = &self.cluster[rsc];
         resource.is(RscFlags::STOP_UNEXPECTED | RscFlags::RESTARTING)
@@ -226,7 +245,8 @@ impl ActionScheduler<'_> {
             && resource.assigned_node() == node
     }
 
-    fn stop(&mut self, rsc: RscIdx, optional: bool) {
+    /// Creates a stop on each node where the resource is active.
+    fn schedule_stop(&mut self, rsc: RscIdx, optional: bool) {
         let mut optional = optional;
         for node in self.cluster[rsc].running_on.clone() {
             if self.is_expected_on(rsc, Some(node)) {
@@ -260,7 +280,7 @@ impl ActionScheduler<'_> {
         }
     }
 
-    fn start(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
+    fn schedule_start(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
         let start = self.cluster.task_action(rsc, Task::Start, node, true);
         if let Some(node) = node {
             order_after_unfencing(self.cluster, rsc, node, start, Relation::FIRST_IMPLIES_THEN);
@@ -273,7 +293,8 @@ impl ActionScheduler<'_> {
         }
     }
 
-    fn promote(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
+    /// Creates the promotion, or makes an existing one unrunnable if the start is.
+    fn schedule_promote(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
         let of = |this: &Self, task: &Task| {
             node.map(|node| this.cluster.actions_on(rsc, task, node)).unwrap_or_default()
         };
@@ -302,7 +323,7 @@ impl ActionScheduler<'_> {
     }
 }
 
-/// Forgets the history of a resource once it has been stopped.
+/// Deletes a resource's history on a node, between its stop and its start.
 pub(super) fn schedule_cleanup(
     cluster: &mut Cluster,
     orderings: &mut Orderings,
@@ -316,9 +337,9 @@ pub(super) fn schedule_cleanup(
     cluster.reports.log_notice("pcmk__schedule_cleanup", || {
         format!("Scheduling clean-up of {} on {}", cluster[rsc].id, cluster[node].name)
     });
-    let how = if optional { Relation::FIRST_IMPLIES_THEN } else { Relation::ORDERED };
+    let response = if optional { Relation::FIRST_IMPLIES_THEN } else { Relation::ORDERED };
     cluster.task_action(rsc, Task::Delete, Some(node), optional);
-    let end = |task| End::of_task(rsc, task);
-    orderings.add(cluster, end(Task::Stop), end(Task::Delete), how);
-    orderings.add(cluster, end(Task::Delete), end(Task::Start), how);
+    let end = |task| Endpoint::of_task(rsc, task);
+    orderings.add(cluster, end(Task::Stop), end(Task::Delete), response);
+    orderings.add(cluster, end(Task::Delete), end(Task::Start), response);
 }

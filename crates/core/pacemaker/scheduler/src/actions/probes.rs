@@ -1,4 +1,4 @@
-//! Probes: where a resource's state is not known, it is looked for.
+//! Creates probes, which find out a resource's state on the nodes where it is unknown.
 
 use pcmk_types::Task;
 use pcmk_types::key::op_key;
@@ -13,7 +13,7 @@ use super::order_after_unfencing;
 use super::remote::is_failed_remote;
 use crate::common::remote::is_out_of_reach;
 use crate::common::resources::{max_per_node, replicas, sort_instances_by_number};
-use crate::constraints::{AddOrderings, End, Orderings};
+use crate::constraints::{AddOrderings, Endpoint, Orderings};
 
 /// Creates the probes, and returns those among them that verify claims.
 pub(crate) fn schedule_probes(cluster: &mut Cluster, orderings: &mut Orderings) -> Vec<ActionIdx> {
@@ -32,8 +32,8 @@ struct ProbeScheduler<'a> {
 }
 
 impl AddOrderings for ProbeScheduler<'_> {
-    fn add_order(&mut self, first: End, then: End, how: Relation) {
-        self.orderings.add(self.cluster, first, then, how);
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+        self.orderings.add(self.cluster, first, then, relation);
     }
 }
 
@@ -107,16 +107,17 @@ impl ProbeScheduler<'_> {
         any
     }
 
-    /// Whether a resource cannot be on a node that pacemaker-remoted runs on.
-    fn never_on_remote(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+    /// Whether the node is a Pacemaker Remote node that cannot run this resource: a fence device, a
+    /// connection, or on a guest, the container of another guest.
+    fn cannot_run_on_remote(&self, rsc: RscIdx, node: NodeIdx) -> bool {
         self.cluster[node].is_remote()
             && (self.cluster[rsc].is(RscFlags::FENCE_DEVICE)
                 || (self.cluster.is_guest(node) && self.cluster.guest_in(rsc).is_some())
                 || self.cluster[rsc].is_remote_node)
     }
 
-    fn probe_on_node(&mut self, rsc: RscIdx, node: NodeIdx) -> bool {
-        if !self.cluster.options.probe || self.never_on_remote(rsc, node) {
+    fn probe_primitive_or_group(&mut self, rsc: RscIdx, node: NodeIdx) -> bool {
+        if !self.cluster.options.probe || self.cannot_run_on_remote(rsc, node) {
             return false;
         }
         if !self.cluster[rsc].children.is_empty() {
@@ -143,7 +144,7 @@ impl ProbeScheduler<'_> {
             return false;
         }
         let discovery = allowed.map_or(self.cluster[node].discovery, |entry| entry.discovery);
-        if discovery == Discovery::Never || self.guest_says_no(node, top) {
+        if discovery == Discovery::Never || self.defer_probe_on_guest(node, top) {
             return false;
         }
         let probe = self.probe_action(rsc, node);
@@ -152,19 +153,20 @@ impl ProbeScheduler<'_> {
         true
     }
 
+    /// Orders a probe before the start and reload of its resource, or of the resource's clone.
     fn order_probe(&mut self, rsc: RscIdx, probe: ActionIdx) {
         let top = Some(self.cluster.uber_parent(rsc))
             .filter(|top| self.cluster[*top].kind() == sched_model::Kind::Clone)
             .unwrap_or(rsc);
-        let mut how = Relation::ORDERED;
+        let mut relation = Relation::ORDERED;
         if !self.cluster.actions[probe].is(ActionFlags::RUNNABLE)
             && self.cluster[top].running_on.is_empty()
         {
-            how.set(Relation::UNRUNNABLE_FIRST_BLOCKS);
+            relation.set(Relation::UNRUNNABLE_FIRST_BLOCKS);
         }
-        self.order_action(probe, top, Task::Start, how);
-        let reload = End { rsc: Some(top), ..End::of_task(rsc, Task::ReloadAgent) };
-        self.add_order(End::of(probe), reload, Relation::ORDERED);
+        self.order_action(probe, top, Task::Start, relation);
+        let reload = Endpoint { rsc: Some(top), ..Endpoint::of_task(rsc, Task::ReloadAgent) };
+        self.add_order(Endpoint::of_action(probe), reload, Relation::ORDERED);
     }
 
     /// Whether `rsc` holds a failed guest and `node` is a remote node that is not connected. The
@@ -183,8 +185,9 @@ impl ProbeScheduler<'_> {
             && self.cluster.guest_in(rsc).is_some()
     }
 
-    /// Whether a guest node is not there, or soon will not be: nothing is looked for then.
-    fn guest_says_no(&mut self, node: NodeIdx, top: RscIdx) -> bool {
+    /// Returns whether the node is a guest that is stopped or about to stop, where nothing can be
+    /// probed. The start of `top` then waits for the probe or the stop of the guest's container.
+    fn defer_probe_on_guest(&mut self, node: NodeIdx, top: RscIdx) -> bool {
         let Some(guest) = self.cluster.guest_container(node) else { return false };
         if self.cluster[guest].role == Role::Stopped {
             if self.cluster[guest]
@@ -214,6 +217,8 @@ impl ProbeScheduler<'_> {
             || moves
     }
 
+    /// Creates a probe that expects the resource's presumed state: 7 is "not running", and 8 is
+    /// "promoted".
     fn probe_action(&mut self, rsc: RscIdx, node: NodeIdx) -> ActionIdx {
         let probe = self.cluster.task_action(rsc, Task::Monitor, Some(node), false);
         self.cluster.actions[probe].flags.clear(ActionFlags::OPTIONAL);
@@ -225,6 +230,7 @@ impl ProbeScheduler<'_> {
         probe
     }
 
+    /// Probes every instance of a unique clone, but only one instance of an anonymous clone.
     fn probe_clone(&mut self, rsc: RscIdx, node: NodeIdx) -> bool {
         if self.cluster[rsc].exclusive_discovery {
             let allowed = self.cluster[rsc].allowed.get(node);
@@ -283,9 +289,15 @@ impl ProbeScheduler<'_> {
         if self.create_probe(container, node) {
             any = true;
             if max_per_node(self.cluster, bundle) == 1 {
-                let how = Relation::ORDERED | Relation::IF_ON_SAME_NODE;
+                let relation = Relation::ORDERED | Relation::IF_ON_SAME_NODE;
                 for other in all.iter().filter(|other| other.container != container) {
-                    self.order_tasks(container, Task::Monitor, other.container, Task::Start, how);
+                    self.order_tasks(
+                        container,
+                        Task::Monitor,
+                        other.container,
+                        Task::Start,
+                        relation,
+                    );
                 }
             }
         }
@@ -297,17 +309,17 @@ impl ProbeScheduler<'_> {
             if let Some(probe) = self.cluster.actions.latest(actions, Some(&key), None, Some(node))
             {
                 any = true;
-                let how = Relation::NESTED_REMOTE_PROBE;
-                self.order_before(container, Task::Start, probe, how);
+                let relation = Relation::NESTED_REMOTE_PROBE;
+                self.order_before(container, Task::Start, probe, relation);
             }
         }
         any
     }
 
-    /// Looks for a resource on a node; says whether that needs an action.
+    /// Probes a resource on a node if that is needed. Returns whether a probe was created.
     fn create_probe(&mut self, rsc: RscIdx, node: NodeIdx) -> bool {
         match self.cluster[rsc].kind() {
-            Kind::Primitive | Kind::Group => self.probe_on_node(rsc, node),
+            Kind::Primitive | Kind::Group => self.probe_primitive_or_group(rsc, node),
             Kind::Clone => self.probe_clone(rsc, node),
             Kind::Bundle => self.probe_bundle(rsc, node),
         }

@@ -1,4 +1,4 @@
-//! Recurring operations.
+//! Starts and cancels recurring operations, which are usually monitors.
 
 use pcmk_types::Task;
 use pcmk_types::key::op_key;
@@ -8,11 +8,11 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, Relation, Role, RscF
 
 use super::ActionScheduler;
 use crate::common::graph_filter::belongs_in_graph;
-use crate::constraints::{AddOrderings, End};
+use crate::constraints::{AddOrderings, Endpoint};
 
-/// A recurring operation as configured.
+/// A valid recurring operation from a resource's configuration.
 #[derive(Debug, Clone)]
-struct Recurring {
+struct RecurringOp {
     name: Task,
     key: String,
     role: Role,
@@ -24,7 +24,8 @@ struct Recurring {
 pub(crate) struct UnpromotedOp {
     rsc: RscIdx,
     start: ActionIdx,
-    op: Recurring,
+    op: RecurringOp,
+    /// The operation is already running, and nothing else requires it to be restarted.
     is_active: bool,
 }
 
@@ -33,8 +34,7 @@ const STARTED_FIRST: Relation =
 
 const AFTER: Relation = Relation::ORDERED.with(Relation::UNRUNNABLE_FIRST_BLOCKS);
 
-/// Tasks that happen once.
-const ONCE: [Task; 7] = [
+const NON_RECURRING_TASKS: [Task; 7] = [
     Task::Stop,
     Task::Start,
     Task::Demote,
@@ -56,12 +56,12 @@ impl ActionScheduler<'_> {
         let start = runs.then(|| self.cluster.task_action(rsc, Task::Start, node, true));
         let def = std::sync::Arc::clone(&self.cluster[rsc].def);
         for op in &def.ops {
-            let Some(op) = self.read_recurring(rsc, op, &def.ops) else { continue };
+            let Some(op) = self.validate_recurring(rsc, op, &def.ops) else { continue };
             if let Some(start) = start {
-                self.recur_where_active(rsc, start, node, &op);
+                self.schedule_on_active_node(rsc, start, node, &op);
             }
             if op.role == Role::Stopped && self.is_monitored_where_inactive(rsc) {
-                self.recur_where_inactive(rsc, node, &op);
+                self.schedule_on_inactive_nodes(rsc, node, &op);
             }
         }
     }
@@ -75,34 +75,41 @@ impl ActionScheduler<'_> {
         self.cluster[rsc].is(RscFlags::UNIQUE) && !is_surplus
     }
 
-    fn read_recurring(&self, rsc: RscIdx, op: &OpConfig, all: &[OpConfig]) -> Option<Recurring> {
-        const PLACE: &str = "is_recurring_history";
+    /// Returns `None` for an operation that does not recur, is disabled, or is invalid. The last
+    /// case is reported as a configuration error.
+    fn validate_recurring(
+        &self,
+        rsc: RscIdx,
+        op: &OpConfig,
+        all: &[OpConfig],
+    ) -> Option<RecurringOp> {
+        const LOG_FUNCTION: &str = "is_recurring_history";
         if op.interval_ms == 0 {
             return None;
         }
         let Some(id) = op.id.as_deref().filter(|id| !id.is_empty()) else {
             let text = "Ignoring resource history entry without ID";
-            self.cluster.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(LOG_FUNCTION, text);
             return None;
         };
         let name = op.name.clone().unwrap_or_default();
-        if name == Task::Unnamed || ONCE.contains(&name) {
+        if name == Task::Unnamed || NON_RECURRING_TASKS.contains(&name) {
             let name = op.name.as_ref().map_or("unnamed", Task::as_str);
             let text = format!("Ignoring {id} because {name} action cannot be recurring");
-            self.cluster.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(LOG_FUNCTION, text);
             return None;
         }
         let same = |other: &&OpConfig| {
             other.name == op.name && other.interval_ms == op.interval_ms && other.id.is_some()
         };
-        // Of operations that cannot be told apart, the reference takes none.
+        // [RECUR-1] Upstream ignores all operations that share a name and an interval.
         if all.iter().filter(same).count() > 1 {
-            let mut alike = all.iter().filter(same).filter_map(|other| other.id.as_deref());
-            let first = alike.next().unwrap_or_default();
+            let mut duplicates = all.iter().filter(same).filter_map(|other| other.id.as_deref());
+            let first = duplicates.next().unwrap_or_default();
             let text = format!(
                 "Operation {} is duplicate of {first} (do not use same name and interval \
                  combination more than once per resource)",
-                alike.next().unwrap_or(id)
+                duplicates.next().unwrap_or(id)
             );
             self.cluster.reports.config_error("is_op_dup", text);
             return None;
@@ -112,7 +119,7 @@ impl ActionScheduler<'_> {
             Some(word) => match self.cluster.role_named(Some(word)) {
                 Role::Unknown => {
                     let text = format!("Ignoring {id} role because {word} is not a valid role");
-                    self.cluster.reports.config_error(PLACE, text);
+                    self.cluster.reports.config_error(LOG_FUNCTION, text);
                     return None;
                 }
                 role => role,
@@ -120,10 +127,11 @@ impl ActionScheduler<'_> {
         };
         self.cluster[rsc].def.op(&name, op.interval_ms, false)?;
         let key = op_key(&self.cluster[rsc].id, &name, op.interval_ms);
-        Some(Recurring { name, key, role, interval_ms: op.interval_ms })
+        Some(RecurringOp { name, key, role, interval_ms: op.interval_ms })
     }
 
-    fn on(&self, rsc: RscIdx, key: &str, node: Option<NodeIdx>) -> Vec<ActionIdx> {
+    /// The resource's existing actions with this key on a node.
+    fn actions_with_key(&self, rsc: RscIdx, key: &str, node: Option<NodeIdx>) -> Vec<ActionIdx> {
         let actions = &self.cluster[rsc].actions;
         node.map(|node| {
             self.cluster.actions.exactly(actions, |known| known.eq_ignore_ascii_case(key), node)
@@ -131,17 +139,20 @@ impl ActionScheduler<'_> {
         .unwrap_or_default()
     }
 
-    fn recur_where_active(
+    /// Starts or keeps an operation on the assigned node if it is meant for the resource's next
+    /// role, and otherwise cancels it. It is optional if it is already running and the resource
+    /// does not restart.
+    fn schedule_on_active_node(
         &mut self,
         rsc: RscIdx,
         start: ActionIdx,
         node: Option<NodeIdx>,
-        op: &Recurring,
+        op: &RecurringOp,
     ) {
         if op.role == Role::Stopped {
             return;
         }
-        let known = self.on(rsc, &op.key, node);
+        let known = self.actions_with_key(rsc, &op.key, node);
         // A promotion cancels the recurring operations, also when it is repeated.
         let is_cancelled = op.role == Role::Promoted && self.repeats_promotion(rsc);
         let optional = self.cluster.actions[start].is(ActionFlags::OPTIONAL)
@@ -149,11 +160,11 @@ impl ActionScheduler<'_> {
             && !is_cancelled
             && !known.iter().any(|known| self.cluster.actions[*known].is(ActionFlags::RESCHEDULE));
         let next_role = self.cluster[rsc].next_role;
-        let fits = match op.role {
+        let matches_role = match op.role {
             Role::Unknown => next_role != Role::Promoted,
             role => next_role == role,
         };
-        if !fits {
+        if !matches_role {
             if next_role == Role::Promoted && matches!(op.role, Role::Unknown | Role::Unpromoted) {
                 self.unpromoted_ops.push(UnpromotedOp {
                     rsc,
@@ -192,8 +203,8 @@ impl ActionScheduler<'_> {
         }
     }
 
-    /// Cancels what recurs in a role that the resource leaves.
-    fn cancel_for_role(&mut self, rsc: RscIdx, node: Option<NodeIdx>, op: &Recurring) {
+    /// Cancels an operation of the role that the resource leaves, before the role changes.
+    fn cancel_for_role(&mut self, rsc: RscIdx, node: Option<NodeIdx>, op: &RecurringOp) {
         let cancel = cancel_action(self.cluster, rsc, &op.name, op.interval_ms, node);
         let after = match (self.cluster[rsc].role, self.cluster[rsc].next_role) {
             (Role::Unpromoted | Role::Started, Role::Promoted) => Task::Promote,
@@ -204,19 +215,20 @@ impl ActionScheduler<'_> {
         self.order_action(cancel, rsc, after, Relation::UNRUNNABLE_FIRST_BLOCKS);
     }
 
-    fn recur_where_inactive(&mut self, rsc: RscIdx, node: Option<NodeIdx>, op: &Recurring) {
+    /// Runs an operation for the `Stopped` role on every node except the assigned one.
+    fn schedule_on_inactive_nodes(&mut self, rsc: RscIdx, node: Option<NodeIdx>, op: &RecurringOp) {
         for other in self.cluster.node_order.clone() {
             if node == Some(other) {
-                if !self.on(rsc, &op.key, node).is_empty() {
+                if !self.actions_with_key(rsc, &op.key, node).is_empty() {
                     let cancel = cancel_action(self.cluster, rsc, &op.name, op.interval_ms, node);
                     if matches!(self.cluster[rsc].next_role, Role::Started | Role::Unpromoted) {
-                        let how = Relation::UNRUNNABLE_FIRST_BLOCKS;
-                        self.order_action(cancel, rsc, Task::Start, how);
+                        let relation = Relation::UNRUNNABLE_FIRST_BLOCKS;
+                        self.order_action(cancel, rsc, Task::Start, relation);
                     }
                 }
                 continue;
             }
-            let optional = !self.on(rsc, &op.key, Some(other)).is_empty();
+            let optional = !self.actions_with_key(rsc, &op.key, Some(other)).is_empty();
             let monitor =
                 self.cluster.rsc_action(rsc, &op.key, op.name.clone(), Some(other), optional);
             self.cluster.actions[monitor].expected_rc = Some("7");
@@ -225,7 +237,7 @@ impl ActionScheduler<'_> {
                     self.cluster.actions.order(probe, monitor, Relation::UNRUNNABLE_FIRST_BLOCKS);
                 }
             }
-            self.recur_after_stops(rsc, other, monitor);
+            self.order_monitor_after_stops(rsc, other, monitor);
             // A controller that exits cancels its monitors, and the DC would wait for their results.
             if !self.cluster[other].online
                 || self.cluster[other].unclean
@@ -236,7 +248,7 @@ impl ActionScheduler<'_> {
         }
     }
 
-    fn recur_after_stops(&mut self, rsc: RscIdx, node: NodeIdx, monitor: ActionIdx) {
+    fn order_monitor_after_stops(&mut self, rsc: RscIdx, node: NodeIdx, monitor: ActionIdx) {
         let managed = self.cluster[rsc].is(RscFlags::MANAGED);
         for stop in self.cluster.actions_on(rsc, &Task::Stop, node) {
             if !self.cluster.actions[stop].is(ActionFlags::OPTIONAL)
@@ -249,7 +261,11 @@ impl ActionScheduler<'_> {
                 self.cluster.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
             }
             if managed {
-                self.add_order(End::of(stop), End::of(monitor), STARTED_FIRST);
+                self.add_order(
+                    Endpoint::of_action(stop),
+                    Endpoint::of_action(monitor),
+                    STARTED_FIRST,
+                );
             }
         }
     }
@@ -263,8 +279,8 @@ pub(crate) fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: 
         let node = cluster[rsc].assigned_node();
         let demote = cluster
             .latest_action(rsc, &Task::Demote, None)
-            .filter(|at| belongs_in_graph(cluster, *at));
-        let is_blocked = |at: ActionIdx| !cluster.actions[at].is(ActionFlags::RUNNABLE);
+            .filter(|idx| belongs_in_graph(cluster, *idx));
+        let is_blocked = |idx: ActionIdx| !cluster.actions[idx].is(ActionFlags::RUNNABLE);
         if !cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
             || is_blocked(start)
             || cluster[rsc].running_on.is_empty()
@@ -297,7 +313,7 @@ pub(crate) fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: 
     }
 }
 
-/// The action that cancels what recurs.
+/// Creates the action that cancels a recurring operation.
 pub(super) fn cancel_action(
     cluster: &mut Cluster,
     rsc: RscIdx,

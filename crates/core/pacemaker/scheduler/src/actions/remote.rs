@@ -1,18 +1,23 @@
-//! Connections to remote and guest nodes: what runs there waits for them.
+//! Orders the actions on remote and guest nodes with the connections that they go through.
 
 use pcmk_types::Task;
 use sched_model::{ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
-use crate::common::resources::atomic_task;
-use crate::constraints::{AddOrderings, End, Orderings};
+use crate::common::resources::member_task;
+use crate::constraints::{AddOrderings, Endpoint, Orderings};
 
-/// What a connection is about to be.
+/// The state of a remote node's connection during the transition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Connection {
+enum ConnectionState {
+    /// It is not active yet, or it waits for its `reconnect_interval`.
     Unknown,
+    /// It is active on a healthy host and will stay usable.
     Alive,
+    /// It is unusable until it has been recovered or has finished its migration.
     Resting,
+    /// It is lost and cannot be recovered.
     Failed,
+    /// It stops, or is stopped, without a failure.
     Stopped,
 }
 
@@ -28,8 +33,8 @@ struct RemoteOrderer<'a> {
 }
 
 impl AddOrderings for RemoteOrderer<'_> {
-    fn add_order(&mut self, first: End, then: End, how: Relation) {
-        self.orderings.add(self.cluster, first, then, how);
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+        self.orderings.add(self.cluster, first, then, relation);
     }
 }
 
@@ -38,17 +43,17 @@ impl RemoteOrderer<'_> {
         if !self.cluster.have_remote_nodes {
             return;
         }
-        for at in self.cluster.actions.latest_first() {
-            let action = &self.cluster.actions[at];
+        for idx in self.cluster.actions.latest_first() {
+            let action = &self.cluster.actions[idx];
             let Some(rsc) = action.rsc else { continue };
             if self.cluster[rsc].is_remote_node && action.task == Task::ClearFailcount {
-                self.order_action(at, rsc, Task::Start, Relation::ORDERED);
+                self.order_action(idx, rsc, Task::Start, Relation::ORDERED);
                 continue;
             }
             if action.task == Task::MigrateTo {
-                self.order_after_target_connection(at, rsc);
+                self.order_after_target_connection(idx, rsc);
             }
-            let action = &self.cluster.actions[at];
+            let action = &self.cluster.actions[idx];
             let Some(node) = action.node.filter(|node| self.cluster[*node].is_remote()) else {
                 continue;
             };
@@ -65,8 +70,8 @@ impl RemoteOrderer<'_> {
                 }
             }
             match self.cluster[remote].container {
-                Some(container) => self.order_in_container(at, remote, container, node),
-                None => self.order_on_remote(at, remote, node),
+                Some(container) => self.order_on_guest(idx, remote, container, node),
+                None => self.order_on_remote(idx, remote, node),
             }
         }
     }
@@ -76,73 +81,75 @@ impl RemoteOrderer<'_> {
         let connection =
             self.cluster[rsc].assigned_node().and_then(|target| self.cluster[target].connection);
         if let Some(connection) = connection.filter(|it| self.cluster[*it].running_on.is_empty()) {
-            self.after_start(connection, migration, Relation::NONE);
+            self.order_after_start(connection, migration, Relation::NONE);
         }
     }
 
-    fn after_start(&mut self, first: RscIdx, then: ActionIdx, more: Relation) {
-        let how = Relation::GUEST_ALLOWED | Relation::UNRUNNABLE_FIRST_BLOCKS | more;
-        self.order_before(first, Task::Start, then, how);
+    fn order_after_start(&mut self, first: RscIdx, then: ActionIdx, extra: Relation) {
+        let relation = Relation::GUEST_ALLOWED | Relation::UNRUNNABLE_FIRST_BLOCKS | extra;
+        self.order_before(first, Task::Start, then, relation);
     }
 
-    fn before_stop(&mut self, first: ActionIdx, then: RscIdx, more: Relation) {
-        let then = End::of_task(then, Task::Stop);
-        self.add_order(End::of(first), then, Relation::GUEST_ALLOWED | more);
+    fn order_before_stop(&mut self, first: ActionIdx, then: RscIdx, extra: Relation) {
+        let then = Endpoint::of_task(then, Task::Stop);
+        self.add_order(Endpoint::of_action(first), then, Relation::GUEST_ALLOWED | extra);
     }
 
-    /// The task that counts: a migration counts as a stop.
+    /// The task by which an action is ordered. A migration is ordered like a stop.
     fn ordered_task(&self, action: ActionIdx) -> Task {
         let task = &self.cluster.actions[action].task;
         if task.to_lowercase().is_migration() { Task::Stop } else { task.clone() }
     }
 
+    /// Orders an action on a remote node that is not a guest.
     fn order_on_remote(&mut self, action: ActionIdx, remote: RscIdx, node: NodeIdx) {
         let state = connection_state(self.cluster, node);
         let stopping = self.cluster[remote].next_role == Role::Stopped;
         match self.ordered_task(action) {
             Task::Start | Task::Promote => {
-                let failed = state == Connection::Failed;
-                let more = if failed { Relation::FIRST_IMPLIES_THEN } else { Relation::NONE };
-                self.after_start(remote, action, more);
+                let failed = state == ConnectionState::Failed;
+                let extra = if failed { Relation::FIRST_IMPLIES_THEN } else { Relation::NONE };
+                self.order_after_start(remote, action, extra);
             }
             Task::Stop => {
-                if state == Connection::Alive {
-                    self.before_stop(action, remote, Relation::THEN_IMPLIES_FIRST);
-                } else if state == Connection::Failed {
+                if state == ConnectionState::Alive {
+                    self.order_before_stop(action, remote, Relation::THEN_IMPLIES_FIRST);
+                } else if state == ConnectionState::Failed {
                     let reason = "resources are active but connection is unrecoverable";
                     self.cluster.fence_node(node, reason, false);
                 } else if stopping {
-                    self.before_stop(action, remote, Relation::THEN_IMPLIES_FIRST);
+                    self.order_before_stop(action, remote, Relation::THEN_IMPLIES_FIRST);
                 } else {
-                    self.after_start(remote, action, Relation::NONE);
+                    self.order_after_start(remote, action, Relation::NONE);
                 }
             }
             Task::Demote => {
-                if matches!(state, Connection::Resting | Connection::Unknown) {
-                    self.after_start(remote, action, Relation::NONE);
+                if matches!(state, ConnectionState::Resting | ConnectionState::Unknown) {
+                    self.order_after_start(remote, action, Relation::NONE);
                 }
             }
             task => {
                 let probes = task == Task::Monitor;
                 if self.cluster.actions[action].is_recurring() {
-                    self.after_start(remote, action, Relation::FIRST_IMPLIES_THEN);
+                    self.order_after_start(remote, action, Relation::FIRST_IMPLIES_THEN);
                     return;
                 }
                 let host = self.cluster.current_node(remote);
-                if probes && state == Connection::Failed {
+                if probes && state == ConnectionState::Failed {
                     let reason = "resources are in unknown state and connection is unrecoverable";
                     self.cluster.fence_node(node, reason, false);
                 }
-                if host.is_some() && state == Connection::Stopped {
-                    self.before_stop(action, remote, Relation::UNRUNNABLE_FIRST_BLOCKS);
+                if host.is_some() && state == ConnectionState::Stopped {
+                    self.order_before_stop(action, remote, Relation::UNRUNNABLE_FIRST_BLOCKS);
                 } else {
-                    self.after_start(remote, action, Relation::NONE);
+                    self.order_after_start(remote, action, Relation::NONE);
                 }
             }
         }
     }
 
-    fn order_in_container(
+    /// Orders an action on a guest node with the guest's container and connection.
+    fn order_on_guest(
         &mut self,
         action: ActionIdx,
         remote: RscIdx,
@@ -156,58 +163,58 @@ impl RemoteOrderer<'_> {
         let recurs = self.cluster.actions[action].is_recurring();
         match self.ordered_task(action) {
             Task::Start | Task::Promote => {
-                self.after_start(container, action, Relation::FIRST_IMPLIES_THEN);
-                self.after_start(remote, action, Relation::NONE);
+                self.order_after_start(container, action, Relation::FIRST_IMPLIES_THEN);
+                self.order_after_start(remote, action, Relation::NONE);
             }
             Task::Stop | Task::Demote => {
                 if !failed {
-                    self.before_stop(action, remote, Relation::NONE);
+                    self.order_before_stop(action, remote, Relation::NONE);
                 }
             }
             task if recurs => {
-                if atomic_task(&task, false) != Task::NoAction {
-                    self.after_start(remote, action, Relation::FIRST_IMPLIES_THEN);
+                if member_task(&task, false) != Task::NoAction {
+                    self.order_after_start(remote, action, Relation::FIRST_IMPLIES_THEN);
                 }
             }
-            _ => self.after_start(remote, action, Relation::NONE),
+            _ => self.order_after_start(remote, action, Relation::NONE),
         }
     }
 }
 
-fn connection_state(cluster: &Cluster, node: NodeIdx) -> Connection {
-    let Some(rsc) = cluster[node].connection else { return Connection::Unknown };
+fn connection_state(cluster: &Cluster, node: NodeIdx) -> ConnectionState {
+    let Some(rsc) = cluster[node].connection else { return ConnectionState::Unknown };
     let host = cluster.current_node(rsc);
     let connection = &cluster[rsc];
     if connection.next_role == Role::Stopped || connection.assigned.is_none() {
         if host.is_some_and(|host| cluster[host].unclean) {
-            Connection::Failed
+            ConnectionState::Failed
         } else if !connection.is(RscFlags::FAILED) {
-            Connection::Stopped
+            ConnectionState::Stopped
         } else if connection.next_role == Role::Stopped
             && connection.remote_reconnect_ms != 0
             && cluster[node].remote_was_fenced
             && !cluster.shutdown_requested(node)
         {
-            Connection::Unknown
+            ConnectionState::Unknown
         } else {
-            Connection::Failed
+            ConnectionState::Failed
         }
     } else {
-        let Some(host) = host else { return Connection::Unknown };
+        let Some(host) = host else { return ConnectionState::Unknown };
         let migrates = connection.running_on.len() > 1
             && connection.partial_source.is_some()
             && connection.partial_target.is_some();
         if cluster[host].unclean || !cluster[host].online || migrates {
-            Connection::Resting
+            ConnectionState::Resting
         } else {
-            Connection::Alive
+            ConnectionState::Alive
         }
     }
 }
 
-/// Whether a remote node's connection failed for good.
+/// Whether a remote node's connection has failed and cannot be recovered.
 pub(super) fn is_failed_remote(cluster: &Cluster, node: NodeIdx) -> bool {
     cluster.is_remote_node(node)
         && cluster[node].connection.is_some()
-        && connection_state(cluster, node) == Connection::Failed
+        && connection_state(cluster, node) == ConnectionState::Failed
 }

@@ -1,4 +1,5 @@
-//! Placing a bundle: containers, then what goes with each, then what is inside.
+//! Assigns a bundle: first its containers, then each replica's IP address and connection, and then
+//! the primitive inside.
 
 use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::resource::Replica;
@@ -21,7 +22,7 @@ impl Assigner<'_> {
         stop_if_fail: bool,
     ) -> Option<NodeIdx> {
         self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
-        self.score_log.tell_scores(self.cluster, rsc, "pcmk__bundle_assign");
+        self.score_log.record_scores(self.cluster, rsc, "pcmk__bundle_assign");
         let containers = instances_of(self.cluster, rsc);
         let containers = merge_sort(&containers, &mut |a, b| self.compare_instances(a, b));
         let max = i32::try_from(containers.len()).unwrap_or(i32::MAX);
@@ -44,6 +45,7 @@ impl Assigner<'_> {
         None
     }
 
+    /// Assigns the rest of a replica whose container has been assigned.
     fn assign_replica(&mut self, replica: &Replica, prefer: Option<NodeIdx>, stop_if_fail: bool) {
         if let Some(ip) = replica.ip {
             self.assign(ip, prefer, stop_if_fail);
@@ -53,6 +55,7 @@ impl Assigner<'_> {
             if let Some(host) = host.filter(|host| self.cluster[*host].is_remote())
                 && let Some(connection) = self.cluster[host].connection
             {
+                // A container on a remote node is reached from the host of that node's connection.
                 self.colocations.add_implicit(self.cluster, remote, connection, INFINITY, true);
             }
             self.assign(remote, prefer, stop_if_fail);
@@ -78,7 +81,7 @@ impl Assigner<'_> {
         self.cluster[clone].flags.clear(RscFlags::ASSIGNING);
     }
 
-    /// The node that a bundle's replica runs on, or the node itself.
+    /// The host of a bundle node, or the node itself if it is not a bundle node.
     fn host_of(&self, node: NodeIdx) -> Option<NodeIdx> {
         match self.cluster.guest_container(node).filter(|_| self.cluster.is_bundle_node(node)) {
             Some(container) => self.cluster.location(container, Whence::Assigned),
@@ -86,6 +89,8 @@ impl Assigner<'_> {
         }
     }
 
+    /// The container of `bundle` on the dependent's node. If the dependent has none yet, its
+    /// allowed nodes are tried in order of preference.
     fn compatible_container(&self, dependent: RscIdx, bundle: RscIdx) -> Option<RscIdx> {
         let containers = instances_of(self.cluster, bundle);
         let on = |node: NodeIdx| {
@@ -100,6 +105,8 @@ impl Assigner<'_> {
         nodes.into_iter().filter_map(|node| self.host_of(node)).find_map(on)
     }
 
+    /// Applies a colocation whose primary is a bundle. Returns the change of the dependent's
+    /// priority.
     pub(super) fn colocate_with_bundle(
         &mut self,
         dependent: RscIdx,
@@ -113,7 +120,7 @@ impl Assigner<'_> {
         let mandatory = colocation.score >= INFINITY;
         if self.cluster[colocation.dependent].kind() > Kind::Group {
             if let Some(container) = self.compatible_container(dependent, bundle) {
-                return self.apply_coloc_to(dependent, container, index);
+                return self.apply_colocation(dependent, container, index);
             }
             if mandatory {
                 self.because_of_colocation(index);
@@ -125,7 +132,7 @@ impl Assigner<'_> {
         let replicas = replicas(self.cluster, bundle);
         if !mandatory {
             return replicas.iter().fold(0, |delta, replica| {
-                add_scores(delta, self.apply_coloc_from(dependent, replica.container, index))
+                add_scores(delta, self.colocate_with_primary(dependent, replica.container, index))
             });
         }
         let needs_promoted = colocation.primary_role >= Role::Promoted;

@@ -1,4 +1,4 @@
-//! Placing a clone.
+//! Assigns a clone, and applies the colocations whose primary is a clone.
 
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::{INFINITY, add_scores};
@@ -8,12 +8,14 @@ use sched_model::sort::merge_sort;
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
 
 use super::Assigner;
-use super::colocation::same_coloc_value;
+use super::colocation::same_attr_value;
 use super::primitive::force_stop;
 use crate::common::resources::max_per_node;
 use crate::constraints::{Colocation, ColocationIdx};
 
 impl Assigner<'_> {
+    /// Assigns the clone's primaries, then its instances, and then chooses the instances to
+    /// promote.
     pub(super) fn assign_clone(
         &mut self,
         rsc: RscIdx,
@@ -34,7 +36,7 @@ impl Assigner<'_> {
         for index in self.with_this(rsc) {
             self.add_dependent_scores(index, rsc);
         }
-        self.score_log.tell_scores(self.cluster, rsc, "pcmk__clone_assign");
+        self.score_log.record_scores(self.cluster, rsc, "pcmk__clone_assign");
         let children = self.cluster[rsc].children.clone();
         let children = merge_sort(&children, &mut |a, b| self.compare_instances(a, b));
         self.cluster[rsc].children.clone_from(&children);
@@ -73,9 +75,9 @@ impl Assigner<'_> {
         colocation: &Colocation,
     ) -> i32 {
         let node = self.cluster.location(dependent, Whence::Assigned);
-        let value = |node| self.coloc_attr(node, &colocation.attribute, dependent);
+        let value = |node| self.colocation_attr(node, &colocation.attribute, dependent);
         let is_apart = node.is_some_and(|own| {
-            !primaries.iter().any(|(other, _)| same_coloc_value(value(own), value(*other)))
+            !primaries.iter().any(|(other, _)| same_attr_value(value(own), value(*other)))
         });
         let is_missed = mutant::active("SCHED-36/remove")
             || mutant::active("SCHED-36/weaken") && self.cluster[dependent].role == Role::Promoted;
@@ -86,6 +88,8 @@ impl Assigner<'_> {
         -INFINITY
     }
 
+    /// Applies a colocation whose primary is a clone. Returns the change of the dependent's
+    /// priority.
     pub(super) fn colocate_with_clone(
         &mut self,
         dependent: RscIdx,
@@ -99,17 +103,17 @@ impl Assigner<'_> {
         if self.cluster[clone].is(RscFlags::PROMOTABLE) && colocation.primary_role != Role::Unknown
         {
             if self.cluster[dependent].is(RscFlags::UNASSIGNED) {
-                self.update_with_promotable(dependent, clone, index);
+                self.colocate_with_role(dependent, clone, index);
                 return 0;
             }
             if colocation.dependent_role == Role::Promoted {
-                return self.update_promotable_priority(dependent, clone, index);
+                return self.colocate_promotion_with_role(dependent, clone, index);
             }
         }
         let mandatory = colocation.score >= INFINITY;
         if self.can_interleave(index) {
             if let Some(instance) = self.colocation_partner(dependent, clone) {
-                return self.apply_coloc_to(dependent, instance, index);
+                return self.apply_colocation(dependent, instance, index);
             }
             if mandatory {
                 self.cluster.reports.log_notice("pcmk__clone_apply_coloc_score", || {
@@ -139,7 +143,7 @@ impl Assigner<'_> {
         }
         let instances = self.cluster[clone].children.clone();
         instances.into_iter().fold(0, |delta, instance| {
-            add_scores(delta, self.apply_coloc_from(dependent, instance, index))
+            add_scores(delta, self.colocate_with_primary(dependent, instance, index))
         })
     }
 }

@@ -1,4 +1,8 @@
-//! What colocations add to scores and priorities.
+//! Applies colocations to node scores and promotion priorities.
+//!
+//! A colocation acts in both directions. The primary's assigned node changes the dependent's
+//! scores. Before that, the preferences of the dependent, and of its own dependents, are added to
+//! the primary's scores. The second direction is a walk over the colocation graph ([`ScoreWalk`]).
 
 use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::node_table::NodeTable;
@@ -11,73 +15,74 @@ use crate::constraints::{Colocation, ColocationIdx};
 use crate::criteria::location::apply_own_location;
 use crate::detail_log::{log_if_violated, log_rollback};
 
-/// The score of a node that a dependent would not want though it was wanted.
-const UNWANTED: i32 = -INFINITY * 100;
+/// Marks a node whose positive score a dependent would have made negative, in a `nonnegative` walk.
+/// The mark becomes a score of 1, so the node stays allowed as a last choice.
+const VETOED: i32 = -INFINITY * 100;
 
-/// Scores that are being gathered from what is colocated.
+/// The state of a walk that adds up the node scores of colocated resources.
 #[derive(Debug, Clone)]
-pub(crate) struct Gather {
-    /// The scores so far; nothing to begin with those of the resource itself.
+pub(crate) struct ScoreWalk {
+    /// The scores so far. With `None`, the walk starts from the scores of the first resource.
     pub(crate) nodes: Option<NodeTable>,
-    /// The resource that they are for.
+    /// The resource for which the scores are collected.
     pub(crate) target: Option<RscIdx>,
-    /// The colocation that led here.
+    /// The colocation through which the walk has reached the current resource.
     pub(crate) colocation: Option<ColocationIdx>,
-    /// How much it counts.
+    /// The weight of the current resource: the product of `score / INFINITY` along the path.
     pub(crate) factor: f32,
-    /// Scores do not fall below 0.
+    /// A score that is not negative must not become negative.
     pub(crate) nonnegative: bool,
-    /// What it depends on counts, rather than what depends on it.
-    pub(crate) this_with: bool,
-    /// Nothing more is gathered where nothing is left.
-    pub(crate) active: bool,
-    /// A resource further on that is known to add something; what comes before it need not
-    /// be looked through.
-    pub(crate) something_from: Option<RscIdx>,
+    /// The walk goes from dependents to primaries, and not the other way.
+    pub(crate) follows_primaries: bool,
+    /// A resource's scores are discarded if they would leave no usable node.
+    pub(crate) needs_usable_node: bool,
+    /// A resource further along that is known to change the scores. The resources before it need
+    /// not be tested for that again.
+    pub(crate) next_contributor: Option<RscIdx>,
 }
 
-impl Gather {
-    /// Gathers what a resource depends on, to begin with itself.
-    pub(crate) fn of_itself() -> Self {
+impl ScoreWalk {
+    /// A walk that starts from a resource's own scores and adds those of its primaries.
+    pub(crate) fn over_primaries() -> Self {
         Self {
             nodes: None,
             target: None,
             colocation: None,
             factor: 1.0,
             nonnegative: false,
-            this_with: true,
-            active: false,
-            something_from: None,
+            follows_primaries: true,
+            needs_usable_node: false,
+            next_contributor: None,
         }
     }
 }
 
-/// Which nodes count as one.
-enum Alike<'a> {
-    /// This one alone.
+/// The nodes that a colocation treats as the same location.
+enum NodeMatch<'a> {
     Node(NodeIdx),
-    /// Those where an attribute has this value.
-    Value(&'a str, Option<&'a str>),
+    /// All nodes on which the named attribute has this value.
+    Attribute(&'a str, Option<&'a str>),
 }
 
-/// What a colocation decides.
-enum Affects {
+/// What a colocation changes for its dependent.
+enum ColocationEffect {
     Nothing,
     Location,
     Role,
 }
 
-/// How much a colocation of this score counts.
+/// The weight of a colocation, from -1 to 1.
 #[expect(clippy::cast_precision_loss, reason = "scores are below 2^24")]
 fn factor_of(score: i32) -> f32 {
     score as f32 / INFINITY as f32
 }
 
 impl Assigner<'_> {
-    /// Whether a dependent has a say in where what it depends on runs.
+    /// Whether the dependent's preferences count for the primary, or for its instance `rsc`.
     pub(super) fn has_influence(&self, index: ColocationIdx, rsc: Option<RscIdx>) -> bool {
         let colocation = &self.colocations[index];
         let rsc = &self.cluster[rsc.unwrap_or(colocation.primary)];
+        // A bundle's connection must not move a healthy resource, such as its own container.
         if self.cluster[colocation.dependent].is(RscFlags::REMOTE_NESTING_ALLOWED)
             && !rsc.is(RscFlags::FAILED)
             && rsc.running_on.len() == 1
@@ -93,8 +98,9 @@ impl Assigner<'_> {
             && (self.deferred.is_empty() || !is_deferred())
     }
 
-    /// An attribute by which nodes count as one for a resource.
-    pub(super) fn coloc_attr(&self, node: NodeIdx, attr: &str, rsc: RscIdx) -> Option<&str> {
+    /// The value of a colocation's node attribute for a resource on a node. For a guest, it may be
+    /// the value on the guest's host.
+    pub(super) fn colocation_attr(&self, node: NodeIdx, attr: &str, rsc: RscIdx) -> Option<&str> {
         let inside = self.cluster.is_bundle_node(node)
             && self.cluster.is_bundled(rsc)
             && Some(self.cluster.uber_parent(rsc)) == self.cluster.bundled_resource(rsc);
@@ -106,7 +112,7 @@ impl Assigner<'_> {
         self.cluster.node_attr(node, attr, target, true)
     }
 
-    /// Whose role counts: of a replica's container, that of what is inside.
+    /// The resource whose role counts. For a replica's container, that is the instance inside.
     fn role_holder(&self, rsc: RscIdx) -> RscIdx {
         if self.cluster[rsc].is(RscFlags::REPLICA_CONTAINER) {
             self.cluster.in_container(rsc).unwrap_or(rsc)
@@ -115,26 +121,27 @@ impl Assigner<'_> {
         }
     }
 
-    /// Whether a colocation decides where the dependent runs.
+    /// Whether a colocation will affect the dependent's node once the primary is assigned.
     pub(super) fn affects_location(
         &self,
         dependent: RscIdx,
         primary: RscIdx,
         index: ColocationIdx,
     ) -> bool {
-        matches!(self.affects(dependent, primary, index, true), Affects::Location)
+        matches!(self.effect_of(dependent, primary, index, true), ColocationEffect::Location)
     }
 
-    fn affects(
+    /// With `preview`, it does not matter whether the two resources have been assigned.
+    fn effect_of(
         &self,
         dependent: RscIdx,
         primary: RscIdx,
         index: ColocationIdx,
         preview: bool,
-    ) -> Affects {
+    ) -> ColocationEffect {
         let colocation = &self.colocations[index];
         if !preview && self.cluster[primary].is(RscFlags::UNASSIGNED) {
-            return Affects::Nothing;
+            return ColocationEffect::Nothing;
         }
         let holder = self.role_holder(dependent);
         let in_promotable = self.cluster[holder]
@@ -144,41 +151,44 @@ impl Assigner<'_> {
             && in_promotable
             && !self.cluster[holder].is(RscFlags::UNASSIGNED)
         {
-            return Affects::Role;
+            return ColocationEffect::Role;
         }
         if !preview && !self.cluster[dependent].is(RscFlags::UNASSIGNED) {
-            return Affects::Nothing;
+            return ColocationEffect::Nothing;
         }
         let role_fits =
             |role: Role, rsc: RscIdx| role == Role::Unknown || role == self.cluster[rsc].next_role;
         if role_fits(colocation.dependent_role, holder)
             && role_fits(colocation.primary_role, self.role_holder(primary))
         {
-            Affects::Location
+            ColocationEffect::Location
         } else {
-            Affects::Nothing
+            ColocationEffect::Nothing
         }
     }
 
+    /// Applies a colocation whose primary is a primitive. Returns the change of the dependent's
+    /// priority.
     pub(super) fn colocate_primitives(
         &mut self,
         dependent: RscIdx,
         primary: RscIdx,
         index: ColocationIdx,
     ) -> i32 {
-        match self.affects(dependent, primary, index, false) {
-            Affects::Nothing => {
+        match self.effect_of(dependent, primary, index, false) {
+            ColocationEffect::Nothing => {
                 log_if_violated(self.cluster, dependent, primary, &self.colocations[index]);
                 0
             }
-            Affects::Role => self.colocate_priority(dependent, primary, index),
-            Affects::Location => {
+            ColocationEffect::Role => self.colocate_priority(dependent, primary, index),
+            ColocationEffect::Location => {
                 self.colocate_scores(dependent, primary, index);
                 0
             }
         }
     }
 
+    /// Changes the dependent's node scores, unless an optional colocation would leave it no node.
     fn colocate_scores(&mut self, dependent: RscIdx, primary: RscIdx, index: ColocationIdx) {
         let Colocation { score, attribute, .. } = self.colocations[index].clone();
         let primary_node = self.cluster[primary].assigned_node();
@@ -186,11 +196,11 @@ impl Assigner<'_> {
             return;
         }
         let mut work = self.cluster[dependent].allowed.clone();
-        let value = primary_node.and_then(|node| self.coloc_attr(node, &attribute, primary));
+        let value = primary_node.and_then(|node| self.colocation_attr(node, &attribute, primary));
         for (node, entry) in work.iter_mut() {
             if primary_node.is_none() {
                 entry.score = add_scores(-score, entry.score);
-            } else if same_coloc_value(self.coloc_attr(node, &attribute, dependent), value) {
+            } else if same_attr_value(self.colocation_attr(node, &attribute, dependent), value) {
                 if score < INFINITY {
                     entry.score = add_scores(score, entry.score);
                 }
@@ -207,6 +217,7 @@ impl Assigner<'_> {
         }
     }
 
+    /// Changes the promotion priority of an assigned instance, and returns the change.
     fn colocate_priority(
         &mut self,
         dependent: RscIdx,
@@ -223,9 +234,9 @@ impl Assigner<'_> {
         {
             return 0;
         }
-        let own = self.coloc_attr(node, &attribute, dependent);
-        let other = primary_node.and_then(|node| self.coloc_attr(node, &attribute, primary));
-        let delta = if same_coloc_value(own, other) {
+        let own = self.colocation_attr(node, &attribute, dependent);
+        let other = primary_node.and_then(|node| self.colocation_attr(node, &attribute, primary));
+        let delta = if same_attr_value(own, other) {
             if dependent_role == Role::Unpromoted { -score } else { score }
         } else if score == INFINITY && dependent_role == Role::Promoted {
             -score
@@ -236,30 +247,29 @@ impl Assigner<'_> {
         delta
     }
 
-    /// The best score that a resource has on nodes that count as one: a single one, or those
-    /// where an attribute has this value.
+    /// The best score of a resource on the available nodes that match.
     fn best_matching_score(
         &mut self,
         index: Option<ColocationIdx>,
         rsc: RscIdx,
-        alike: &Alike<'_>,
+        matching: &NodeMatch<'_>,
     ) -> i32 {
         let mark = self.cluster.mark(rsc);
-        let original = self.with_group_locations(index, rsc);
+        let original = self.apply_group_locations(index, rsc);
         let mut best = -INFINITY;
-        match alike {
-            Alike::Node(node) => {
+        match matching {
+            NodeMatch::Node(node) => {
                 let entry = self.cluster[rsc]
                     .allowed
                     .get(*node)
                     .filter(|_| self.cluster.is_available(*node));
                 best = entry.map_or(best, |entry| entry.score.max(best));
             }
-            Alike::Value(attr, value) => {
+            NodeMatch::Attribute(attr, value) => {
                 for (node, entry) in self.cluster[rsc].allowed.iter() {
                     if entry.score > best
                         && self.cluster.is_available(node)
-                        && same_coloc_value(*value, self.coloc_attr(node, attr, rsc))
+                        && same_attr_value(*value, self.colocation_attr(node, attr, rsc))
                     {
                         best = entry.score;
                     }
@@ -273,9 +283,10 @@ impl Assigner<'_> {
         best
     }
 
-    /// Gives a later member of a group the group's locations for the moment, where it is
-    /// itself colocated; hands back what it had.
-    fn with_group_locations(
+    /// Only the first member of a group gets the scores of the group's locations. If a later member
+    /// is the dependent of an explicit colocation, this applies them to that member too. It then
+    /// returns the previous scores, which the caller restores.
+    fn apply_group_locations(
         &mut self,
         index: Option<ColocationIdx>,
         rsc: RscIdx,
@@ -300,46 +311,47 @@ impl Assigner<'_> {
         Some(original)
     }
 
-    fn allowed_on_one(&self, rsc: RscIdx) -> bool {
+    fn has_single_allowed_node(&self, rsc: RscIdx) -> bool {
         self.cluster[rsc].allowed.iter().filter(|(_, entry)| entry.score >= 0).take(2).count() == 1
     }
 
+    /// Adds the weighted scores of `source` to `nodes`, which belong to `target`.
     fn add_matching_scores(
         &mut self,
         nodes: &mut NodeTable,
         source: RscIdx,
         target: RscIdx,
         index: ColocationIdx,
-        gather: &Gather,
+        walk: &ScoreWalk,
     ) {
         let Colocation { attribute, primary, dependent, .. } = self.colocations[index].clone();
-        // A guest may count as the node that it is on.
+        // With remote nodes, even `#uname` may match several nodes: a guest can stand for its host.
         let by_node = self.colocations[index].is_by_node() && !self.cluster.have_remote_nodes;
-        let factor = gather.factor;
+        let factor = walk.factor;
         for node in nodes.nodes() {
             let score = if by_node {
-                self.best_matching_score(Some(index), source, &Alike::Node(node))
+                self.best_matching_score(Some(index), source, &NodeMatch::Node(node))
             } else {
-                let value = self.coloc_attr(node, &attribute, target).map(str::to_owned);
-                let alike = Alike::Value(&attribute, value.as_deref());
-                self.best_matching_score(Some(index), source, &alike)
+                let value = self.colocation_attr(node, &attribute, target).map(str::to_owned);
+                let matching = NodeMatch::Attribute(&attribute, value.as_deref());
+                self.best_matching_score(Some(index), source, &matching)
             };
             if factor < 0.0
                 && score < 0
                 && (self.cluster[primary].stickiness >= -score
                     || !self.has_influence(index, None)
-                    || !self.allowed_on_one(dependent))
+                    || !self.has_single_allowed_node(dependent))
             {
                 continue;
             }
             let Some(entry) = nodes.get_mut(node) else { continue };
-            if entry.score == UNWANTED {
+            if entry.score == VETOED {
                 continue;
             }
-            let new = add_scores(scaled(factor, score), entry.score);
-            if gather.nonnegative && new < 0 && entry.score >= 0 {
+            let new = add_scores(weighted_score(factor, score), entry.score);
+            if walk.nonnegative && new < 0 && entry.score >= 0 {
                 if entry.score > 0 {
-                    entry.score = UNWANTED;
+                    entry.score = VETOED;
                 }
                 continue;
             }
@@ -347,110 +359,118 @@ impl Assigner<'_> {
         }
     }
 
-    fn add_own_coloc_scores(&mut self, source: RscIdx, gather: &mut Gather) {
+    /// Adds the scores of a primitive, clone or bundle, and continues the walk from there.
+    fn add_resource_scores(&mut self, source: RscIdx, walk: &mut ScoreWalk) {
         if self.cluster[source].is(RscFlags::UPDATING_NODES)
-            || !self.may_visit(source, gather.factor)
-            || self.adds_nothing(source, gather)
+            || !self.may_visit(source, walk.factor)
+            || self.adds_nothing(source, walk)
         {
             return;
         }
         self.cluster[source].flags.set(RscFlags::UPDATING_NODES);
-        let target = match gather.nodes {
+        let target = match walk.nodes {
             None => source,
-            Some(_) => gather.target.unwrap_or(source),
+            Some(_) => walk.target.unwrap_or(source),
         };
-        let work = match (&gather.nodes, gather.colocation) {
+        let work = match (&walk.nodes, walk.colocation) {
             (Some(nodes), Some(index)) => {
                 let mut work = nodes.clone();
-                self.add_matching_scores(&mut work, source, target, index, gather);
+                self.add_matching_scores(&mut work, source, target, index, walk);
                 work
             }
             (Some(nodes), None) => nodes.clone(),
             (None, _) => self.cluster[source].allowed.clone(),
         };
         if any_usable(self.cluster, &work) {
-            self.gather_further(source, target, work, gather);
-        } else if !gather.active {
-            gather.nodes = Some(work);
-            mend_unwanted(gather);
+            self.continue_walk(source, target, work, walk);
+        } else if !walk.needs_usable_node {
+            walk.nodes = Some(work);
+            restore_vetoed_nodes(walk);
         }
         self.cluster[source].flags.clear(RscFlags::UPDATING_NODES);
     }
 
-    fn gather_further(
+    /// Follows the colocations of `source`, starting from the scores in `work`.
+    fn continue_walk(
         &mut self,
         source: RscIdx,
         target: RscIdx,
         work: NodeTable,
-        gather: &mut Gather,
+        walk: &mut ScoreWalk,
     ) {
-        let list = if gather.this_with { self.this_with(source) } else { self.with_this(source) };
-        let mut inner =
-            Gather { nodes: Some(work), target: Some(target), active: true, ..gather.clone() };
+        let list =
+            if walk.follows_primaries { self.this_with(source) } else { self.with_this(source) };
+        let mut inner = ScoreWalk {
+            nodes: Some(work),
+            target: Some(target),
+            needs_usable_node: true,
+            ..walk.clone()
+        };
         for index in list {
             let Colocation { primary, dependent, score, .. } = self.colocations[index];
-            if !gather.this_with && !self.has_influence(index, None) {
+            if !walk.follows_primaries && !self.has_influence(index, None) {
                 continue;
             }
             inner.colocation = Some(index);
-            inner.factor = times(gather.factor, score);
-            let other = if gather.this_with { primary } else { dependent };
-            self.add_coloc_scores(other, &mut inner);
+            inner.factor = chain_factor(walk.factor, score);
+            let other = if walk.follows_primaries { primary } else { dependent };
+            self.add_colocated_scores(other, &mut inner);
         }
-        gather.nodes = inner.nodes;
-        mend_unwanted(gather);
+        walk.nodes = inner.nodes;
+        restore_vetoed_nodes(walk);
     }
 
-    /// Adds to a resource's scores what depends on it.
+    /// Adds the preferences of a colocation's dependent, and of its own dependents, to `target`.
     pub(super) fn add_dependent_scores(&mut self, index: ColocationIdx, target: RscIdx) {
         if !self.has_influence(index, None) {
             return;
         }
         let Colocation { dependent, score, .. } = self.colocations[index];
-        let mut gather = Gather {
+        let mut walk = ScoreWalk {
             nodes: Some(self.cluster[target].allowed.clone()),
             target: Some(target),
             colocation: Some(index),
             factor: factor_of(score),
             nonnegative: self.cluster[target].kind() == Kind::Clone,
-            this_with: false,
-            active: true,
-            something_from: None,
+            follows_primaries: false,
+            needs_usable_node: true,
+            next_contributor: None,
         };
-        let next = self.skip_to_last_member(dependent, &mut gather).unwrap_or(dependent);
-        self.walk_colocations(next, &mut gather);
-        if let Some(nodes) = gather.nodes {
+        let next = self.skip_to_last_member(dependent, &mut walk).unwrap_or(dependent);
+        self.walk_colocations(next, &mut walk);
+        if let Some(nodes) = walk.nodes {
             self.cluster[target].allowed = nodes;
             self.because_of_colocation(index);
             self.cluster.settle(target);
         }
     }
 
-    /// As [`Plan::add_dependent_scores`], into a table of its own.
-    pub(super) fn gather_into(
+    /// Like [`Self::add_dependent_scores`], but adds to `nodes` and leaves the target unchanged.
+    pub(super) fn add_scores_to_table(
         &mut self,
         nodes: NodeTable,
         target: RscIdx,
         other: RscIdx,
         index: ColocationIdx,
         nonnegative: bool,
-        active: bool,
+        needs_usable_node: bool,
     ) -> NodeTable {
-        let mut gather = Gather {
+        let mut walk = ScoreWalk {
             nodes: Some(nodes),
             target: Some(target),
             colocation: Some(index),
             factor: factor_of(self.colocations[index].score),
             nonnegative,
-            this_with: false,
-            active,
-            something_from: None,
+            follows_primaries: false,
+            needs_usable_node,
+            next_contributor: None,
         };
-        self.walk_colocations(other, &mut gather);
-        gather.nodes.unwrap_or_default()
+        self.walk_colocations(other, &mut walk);
+        walk.nodes.unwrap_or_default()
     }
 
-    /// Keeps a dependent to nodes where what it depends on runs.
+    /// Bans a dependent from all nodes except `primary_nodes`. With `merge`, their scores are
+    /// added.
     pub(super) fn intersect_nodes(
         &mut self,
         dependent: RscIdx,
@@ -466,15 +486,15 @@ impl Assigner<'_> {
         }
     }
 
-    /// Adds what is colocated with a resource to its scores.
-    pub(super) fn add_coloc_scores(&mut self, rsc: RscIdx, gather: &mut Gather) {
+    /// Visits one resource in a walk.
+    pub(super) fn add_colocated_scores(&mut self, rsc: RscIdx, walk: &mut ScoreWalk) {
         match self.cluster[rsc].kind() {
-            Kind::Primitive | Kind::Clone | Kind::Bundle => self.add_own_coloc_scores(rsc, gather),
-            Kind::Group => self.add_group_coloc_scores(rsc, gather),
+            Kind::Primitive | Kind::Clone | Kind::Bundle => self.add_resource_scores(rsc, walk),
+            Kind::Group => self.add_group_scores(rsc, walk),
         }
     }
 
-    /// Says that what follows is for a colocation.
+    /// Makes a colocation the cause of the score changes that the ledger records next.
     #[inline]
     pub(super) fn because_of_colocation(&mut self, index: ColocationIdx) {
         if self.cluster.reasons.is_some() {
@@ -484,7 +504,7 @@ impl Assigner<'_> {
     }
 }
 
-pub(super) fn same_coloc_value(one: Option<&str>, two: Option<&str>) -> bool {
+pub(super) fn same_attr_value(one: Option<&str>, two: Option<&str>) -> bool {
     match (one, two) {
         (None, None) => true,
         (Some(one), Some(two)) => one.eq_ignore_ascii_case(two),
@@ -492,10 +512,10 @@ pub(super) fn same_coloc_value(one: Option<&str>, two: Option<&str>) -> bool {
     }
 }
 
-/// A score as much as it counts, rounded, and never 0 where it was not.
+/// Multiplies a score by a weight and rounds it. A product that is not zero never rounds to zero.
 #[expect(clippy::cast_possible_truncation, reason = "the product is bounded by scores")]
 #[expect(clippy::cast_precision_loss, reason = "scores are below 2^24")]
-fn scaled(factor: f32, score: i32) -> i32 {
+fn weighted_score(factor: f32, score: i32) -> i32 {
     let delta = f64::from(factor * score as f32);
     let delta = if delta < 0.0 { delta - 0.5 } else { delta + 0.5 } as i32;
     if delta == 0 && score != 0 {
@@ -508,19 +528,20 @@ fn scaled(factor: f32, score: i32) -> i32 {
     delta
 }
 
+/// The weight after a walk has followed one more colocation.
 #[expect(clippy::cast_precision_loss, reason = "scores are below 2^24")]
-fn times(factor: f32, score: i32) -> f32 {
+fn chain_factor(factor: f32, score: i32) -> f32 {
     factor * score as f32 / INFINITY as f32
 }
 
-/// What is not wanted by dependents is still possible.
-fn mend_unwanted(gather: &mut Gather) {
-    if !gather.nonnegative {
+/// Gives the nodes that are marked [`VETOED`] the lowest positive score.
+fn restore_vetoed_nodes(walk: &mut ScoreWalk) {
+    if !walk.nonnegative {
         return;
     }
-    if let Some(nodes) = &mut gather.nodes {
+    if let Some(nodes) = &mut walk.nodes {
         for (_, entry) in nodes.iter_mut() {
-            if entry.score == UNWANTED {
+            if entry.score == VETOED {
                 entry.score = 1;
             }
         }

@@ -1,14 +1,15 @@
-//! Placing a group: its members one after the other.
+//! Assigns a group member by member, and applies the colocations that involve a group.
 
 use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 
 use super::Assigner;
-use super::colocation::Gather;
+use super::colocation::ScoreWalk;
 use crate::common::resources::is_colocated_group;
 use crate::constraints::ColocationIdx;
 
 impl Assigner<'_> {
+    /// Returns the node of the first assigned member if the members are colocated.
     pub(super) fn assign_group(
         &mut self,
         rsc: RscIdx,
@@ -27,7 +28,7 @@ impl Assigner<'_> {
         };
         self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
         self.cluster[rsc].role = self.cluster[first].role;
-        self.score_log.tell_scores(self.cluster, rsc, "pcmk__group_assign");
+        self.score_log.record_scores(self.cluster, rsc, "pcmk__group_assign");
         let mut assigned = None;
         for member in self.cluster[rsc].children.clone() {
             let node = self.assign(member, prefer, stop_if_fail);
@@ -42,6 +43,7 @@ impl Assigner<'_> {
         assigned.filter(|_| is_colocated_group(self.cluster, rsc))
     }
 
+    /// Applies a colocation whose dependent is a group. Returns the change of its priority.
     pub(super) fn colocate_group_with(
         &mut self,
         group: RscIdx,
@@ -51,7 +53,7 @@ impl Assigner<'_> {
         let Some(first) = self.cluster[group].children.first().copied() else { return 0 };
         let mut delta = 0;
         if is_colocated_group(self.cluster, group) {
-            delta = self.apply_coloc_to(first, primary, colocation);
+            delta = self.apply_colocation(first, primary, colocation);
         } else {
             if self.colocations[colocation].score >= INFINITY {
                 return 0;
@@ -67,6 +69,8 @@ impl Assigner<'_> {
         delta
     }
 
+    /// Applies a colocation whose primary is a group. A mandatory one needs the whole group, and so
+    /// its last member. Returns the change of the dependent's priority.
     pub(super) fn colocate_with_group(
         &mut self,
         dependent: RscIdx,
@@ -81,25 +85,26 @@ impl Assigner<'_> {
         if is_colocated_group(self.cluster, group) {
             let member = if mandatory { members.last() } else { members.first() };
             return member
-                .map_or(0, |member| self.apply_coloc_from(dependent, *member, colocation));
+                .map_or(0, |member| self.colocate_with_primary(dependent, *member, colocation));
         }
         if mandatory {
             return 0;
         }
         members.into_iter().fold(0, |delta, member| {
-            add_scores(delta, self.apply_coloc_from(dependent, member, colocation))
+            add_scores(delta, self.colocate_with_primary(dependent, member, colocation))
         })
     }
 
-    pub(super) fn add_group_coloc_scores(&mut self, group: RscIdx, gather: &mut Gather) {
+    /// Visits a group through one member, whose implicit colocations lead to the others.
+    pub(super) fn add_group_scores(&mut self, group: RscIdx, walk: &mut ScoreWalk) {
         if self.cluster[group].is(RscFlags::UPDATING_NODES) {
             return;
         }
         self.cluster[group].flags.set(RscFlags::UPDATING_NODES);
         let children = &self.cluster[group].children;
-        let member = if gather.nodes.is_none() { children.last() } else { children.first() };
+        let member = if walk.nodes.is_none() { children.last() } else { children.first() };
         let Some(member) = member.copied() else { return };
-        self.add_coloc_scores(member, gather);
+        self.add_colocated_scores(member, walk);
         self.cluster[group].flags.clear(RscFlags::UPDATING_NODES);
     }
 }

@@ -1,4 +1,4 @@
-//! Places the members of a group in linear time.
+//! Assigns the members of a group in linear time.
 //!
 //! Each member adds the scores of all later members to its own. Where the order of these additions
 //! cannot matter, their sums are computed once, from the end of the group. The result is the same.
@@ -9,10 +9,10 @@ use pcmk_types::score::INFINITY;
 use sched_model::{RscFlags, RscIdx};
 
 use super::Assigner;
-use super::colocation::Gather;
+use super::colocation::ScoreWalk;
 use crate::common::resources::is_colocated_group;
 
-/// The sums for the group that is being placed.
+/// The precomputed sums for the group that is being assigned.
 #[derive(Debug)]
 pub(crate) struct GroupTail {
     pub(super) group: RscIdx,
@@ -23,8 +23,8 @@ pub(crate) struct GroupTail {
 }
 
 impl Assigner<'_> {
-    /// `None` unless the later members keep their scores until they are placed. Call this after
-    /// the first member is placed, which may place other resources.
+    /// `None` unless the later members keep their scores until they are assigned. Call this after
+    /// the first member is assigned, which may assign other resources.
     pub(super) fn group_tail_of(&self, group: RscIdx) -> Option<GroupTail> {
         let [first, middle @ .., last] = self.cluster[group].children.as_slice() else {
             return None;
@@ -52,10 +52,10 @@ impl Assigner<'_> {
     pub(super) fn skip_to_last_member(
         &self,
         member: RscIdx,
-        gather: &mut Gather,
+        walk: &mut ScoreWalk,
     ) -> Option<RscIdx> {
         let tail = self.group_tail.as_ref()?;
-        let (sums, mut nodes) = (tail.sums.get(&member)?, gather.nodes.clone()?);
+        let (sums, mut nodes) = (tail.sums.get(&member)?, walk.nodes.clone()?);
         // A walk stops at the member that would leave no usable node.
         nodes.iter().find(|(node, entry)| entry.score >= 0 && sums[node.at()].is_some())?;
         for (node, entry) in nodes.iter_mut() {
@@ -63,11 +63,12 @@ impl Assigner<'_> {
             let total = sum.map(|sum| i32::try_from(sum + i64::from(entry.score)));
             entry.score = total.map_or(-INFINITY, |total| total.unwrap_or(INFINITY).min(INFINITY));
         }
-        gather.colocation = Some(*self.colocations.with_dependent(tail.last).first()?);
-        gather.nodes = Some(nodes);
+        walk.colocation = Some(*self.colocations.with_dependent(tail.last).first()?);
+        walk.nodes = Some(nodes);
         Some(tail.last)
     }
 
+    /// Whether a member is managed and unassigned, and is colocated only with its neighbours.
     fn only_follows_its_group(&self, member: RscIdx) -> bool {
         let (this_with, with_this) =
             (self.colocations.with_dependent(member), self.colocations.with_primary(member));
@@ -82,8 +83,9 @@ impl Assigner<'_> {
             })
     }
 
-    /// `None` if a walk would end at this member, or if it has a finite negative score. Scores
-    /// saturate, so the order would matter then.
+    /// Adds a member's scores to the sums of the later members. Returns `None` if a walk would end
+    /// at this member, or if it has a finite negative score. Scores saturate, so the order would
+    /// matter then.
     fn add_member(&self, member: RscIdx, later: &[Option<i64>]) -> Option<Vec<Option<i64>>> {
         self.colocations
             .with_primary(member)

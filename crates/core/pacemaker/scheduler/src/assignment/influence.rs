@@ -17,7 +17,7 @@ impl Assigner<'_> {
             return self.apply_all_colocations(rsc, &all);
         }
         let has_influence = |index: &ColocationIdx| self.colocations[*index].influence;
-        let lasting: Vec<_> = all.iter().copied().filter(has_influence).collect();
+        let influential: Vec<_> = all.iter().copied().filter(has_influence).collect();
         let (scores, mark) = (self.cluster[rsc].allowed.clone(), self.cluster.mark(rsc));
         let attempt = |this: &mut Self, dependents: &[ColocationIdx]| {
             this.cluster[rsc].allowed.clone_from(&scores);
@@ -26,7 +26,7 @@ impl Assigner<'_> {
             best_node(this.cluster, &this.cluster[rsc].allowed, None)
         };
         let first_node = attempt(self, &all);
-        attempt(self, &lasting);
+        attempt(self, &influential);
         if first_node.is_none_or(|node| self.would_stay(rsc, node)) {
             attempt(self, &all);
         }

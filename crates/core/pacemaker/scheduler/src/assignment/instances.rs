@@ -1,4 +1,4 @@
-//! Instances of clones, and containers of bundles: which goes where.
+//! Assigns the instances of a clone, or the containers of a bundle, to nodes.
 
 use std::cmp::Ordering;
 
@@ -11,16 +11,18 @@ use super::Assigner;
 use super::primitive::unassign;
 use crate::causes;
 use crate::causes::no_instance_cause;
-use crate::common::resources::{instance_number, top_entry};
+use crate::common::resources::{instance_number, parent_entry};
 
 impl Assigner<'_> {
     fn can_run_instance(&self, instance: RscIdx, node: NodeIdx, per_node: i32) -> bool {
         !self.cluster[instance].is(RscFlags::REMOVED)
             && self.cluster.is_available(node)
-            && top_entry(self.cluster, instance, node)
+            && parent_entry(self.cluster, instance, node)
                 .is_some_and(|entry| entry.score >= 0 && entry.count < per_node)
     }
 
+    /// Bans an instance from the nodes that are unavailable, are banned for its parent, or already
+    /// have `per_node` instances.
     fn ban_unavailable(&mut self, instance: RscIdx, per_node: i32) {
         for node in self.cluster[instance].allowed.nodes() {
             if self.can_run_instance(instance, node, per_node) {
@@ -40,11 +42,12 @@ impl Assigner<'_> {
         }
     }
 
-    fn did_fail(&self, rsc: RscIdx) -> bool {
+    fn has_failed(&self, rsc: RscIdx) -> bool {
         self.cluster.any_has(rsc, RscFlags::FAILED)
     }
 
-    /// Which of two instances is placed first.
+    /// The order in which instances are assigned. It favours the instances that can stay where they
+    /// are, so that the others are the ones to move or stop.
     pub(super) fn compare_instances(&mut self, one: RscIdx, two: RscIdx) -> Ordering {
         let (node1, count1, _) = self.cluster.active_node(one);
         let (node2, count2, _) = self.cluster.active_node(two);
@@ -54,9 +57,9 @@ impl Assigner<'_> {
         let allowed = |rsc: RscIdx, node: Option<NodeIdx>| match node {
             None => (true, None),
             Some(node) => {
-                let fine =
+                let is_allowed =
                     self.cluster[rsc].allowed.get(node).is_some_and(|entry| entry.score >= 0);
-                (fine, Some(node).filter(|_| fine))
+                (is_allowed, Some(node).filter(|_| is_allowed))
             }
         };
         let ((can1, node1), (can2, node2)) = (allowed(one, node1), allowed(two, node2));
@@ -76,7 +79,8 @@ impl Assigner<'_> {
         if order != Ordering::Equal {
             return order;
         }
-        let entries = (top_entry(self.cluster, one, node1), top_entry(self.cluster, two, node2));
+        let entries =
+            (parent_entry(self.cluster, one, node1), parent_entry(self.cluster, two, node2));
         let order = match entries {
             (None, None) => return Ordering::Equal,
             (None, Some(_)) => return Ordering::Greater,
@@ -84,13 +88,14 @@ impl Assigner<'_> {
             (Some(entry1), Some(entry2)) => entry1.count.cmp(&entry2.count),
         };
         order
-            .then_with(|| self.did_fail(one).cmp(&self.did_fail(two)))
+            .then_with(|| self.has_failed(one).cmp(&self.has_failed(two)))
             .then_with(|| self.compare_by_colocation(one, two))
             .then_with(|| {
                 instance_number(&self.cluster[one].id).cmp(&instance_number(&self.cluster[two].id))
             })
     }
 
+    /// Prefers the instance whose current node gets the higher score from colocations.
     fn compare_by_colocation(&mut self, one: RscIdx, two: RscIdx) -> Ordering {
         let mut score = |rsc: RscIdx| -> i32 {
             let Some(node) = self.cluster.current_node(rsc) else { return 0 };
@@ -99,28 +104,29 @@ impl Assigner<'_> {
                 node,
                 Entry::scored(self.cluster[node].score, self.cluster[node].discovery),
             );
-            let table = self.with_parents_colocations(rsc, table);
+            let table = self.add_instance_colocations(rsc, table);
             table.get(node).map_or(0, |entry| entry.score)
         };
         let (one, two) = (score(one), score(two));
         two.cmp(&one)
     }
 
-    fn with_parents_colocations(&mut self, rsc: RscIdx, table: NodeTable) -> NodeTable {
+    fn add_instance_colocations(&mut self, rsc: RscIdx, table: NodeTable) -> NodeTable {
         let mut table = table;
         for index in self.this_with(rsc) {
             let other = self.colocations[index].primary;
-            table = self.gather_into(table, rsc, other, index, false, false);
+            table = self.add_scores_to_table(table, rsc, other, index, false, false);
         }
         for index in self.with_this(rsc) {
             if self.has_influence(index, Some(rsc)) {
                 let other = self.colocations[index].dependent;
-                table = self.gather_into(table, rsc, other, index, true, false);
+                table = self.add_scores_to_table(table, rsc, other, index, true, false);
             }
         }
         table
     }
 
+    /// Counts an assigned instance towards the parent's limit on that node.
     fn count_instance(&mut self, instance: RscIdx, node: Option<NodeIdx>) {
         let top = self.cluster[instance].parent.unwrap_or(instance);
         if let Some(node) = node
@@ -130,6 +136,7 @@ impl Assigner<'_> {
         }
     }
 
+    /// Assigns one instance. With a preferred node, this is a trial whose failure does not stop it.
     fn assign_instance(
         &mut self,
         instance: RscIdx,
@@ -145,14 +152,18 @@ impl Assigner<'_> {
         chosen
     }
 
-    fn tables(&self, rsc: RscIdx, into: &mut Vec<(RscIdx, NodeTable, usize)>) {
+    /// Saves the allowed nodes and the ledger position of a resource and its children.
+    fn save_scores(&self, rsc: RscIdx, into: &mut Vec<(RscIdx, NodeTable, usize)>) {
         into.push((rsc, self.cluster[rsc].allowed.clone(), self.cluster.mark(rsc)));
         for child in &self.cluster[rsc].children {
-            self.tables(*child, into);
+            self.save_scores(*child, into);
         }
     }
 
-    /// Keeps an instance where it is, if it is as good a place as any.
+    /// Tries to keep an instance on its current node, and returns whether that succeeded.
+    ///
+    /// The instance stays only if its node would be among those chosen for the `available`
+    /// instances that are still to be assigned.
     fn assign_early(
         &mut self,
         instance: RscIdx,
@@ -172,7 +183,7 @@ impl Assigner<'_> {
             return false;
         }
         let mut saved = Vec::new();
-        self.tables(instance, &mut saved);
+        self.save_scores(instance, &mut saved);
         let parent = self.cluster[instance].parent;
         let saved_parent =
             parent.map(|parent| (self.cluster[parent].allowed.clone(), self.cluster.mark(parent)));
@@ -191,7 +202,7 @@ impl Assigner<'_> {
                 self.cluster[instance].flags.set(RscFlags::UNASSIGNED);
                 break;
             }
-            // One more instance goes elsewhere: its place is kept while looking again.
+            // A better node exists. Leave it counted as reserved for another instance, and retry.
             reserved += 1;
             unassign(self.cluster, instance);
             chosen = None;
@@ -207,6 +218,8 @@ impl Assigner<'_> {
         true
     }
 
+    /// The current node of a healthy, unassigned instance, unless the node already has its even
+    /// share.
     fn preferred_node(&self, instance: RscIdx, optimal_per_node: i32) -> Option<NodeIdx> {
         let resource = &self.cluster[instance];
         if resource.running_on.is_empty()
@@ -219,12 +232,12 @@ impl Assigner<'_> {
         if !self.cluster.is_available(node) || self.cluster[node].score < 0 {
             return None;
         }
-        let full = top_entry(self.cluster, instance, node)
+        let full = parent_entry(self.cluster, instance, node)
             .is_some_and(|entry| entry.count >= optimal_per_node);
         (!full).then_some(node)
     }
 
-    /// Places instances: first those that can stay.
+    /// Assigns up to `max` instances, beginning with those that can stay on their nodes.
     pub(super) fn assign_instances(
         &mut self,
         collective: RscIdx,
@@ -259,7 +272,7 @@ impl Assigner<'_> {
                 continue;
             }
             if assigned >= max {
-                self.cluster.because(|cluster| causes::enough(cluster, collective));
+                self.cluster.because(|cluster| causes::instance_limit(cluster, collective));
                 self.cluster.add_score_everywhere(instance, -INFINITY);
             } else if self.assign_instance(instance, None, per_node).is_some() {
                 assigned += 1;

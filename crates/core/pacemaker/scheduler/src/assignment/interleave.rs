@@ -1,4 +1,4 @@
-//! Placement decisions that look ahead to the pairing of interleaved instances.
+//! Assignment decisions that anticipate how interleaved instances will be paired.
 
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
@@ -59,7 +59,7 @@ impl Assigner<'_> {
             for order in self.orderings.iter().filter(|order| order.then.rsc == Some(then)) {
                 if let Some(first) = order.first.rsc
                     && self.cluster[first].kind() == Kind::Clone
-                    && order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+                    && order.relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
                     && matches!(order.then.task.as_ref(), Some(Task::Start | Task::Promote))
                     && !found.contains(&first)
                 {
@@ -152,8 +152,8 @@ fn partners(
         };
         let binds = order.then.rsc == Some(clone)
             && order.then.task.as_ref() == Some(task)
-            && (order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
-                || order.how.has(Relation::ASYMMETRIC) && counts_one_way);
+            && (order.relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+                || order.relation.has(Relation::ASYMMETRIC) && counts_one_way);
         binds.then_some((first, role))
     })
 }

@@ -1,4 +1,7 @@
-//! Placement: which node each resource is to run on.
+//! Assignment: chooses a node for each primitive, and the instances to promote.
+//!
+//! Assignment is recursive. A resource first assigns the primaries that it is colocated with, and a
+//! member is assigned through its group or clone. The `ASSIGNING` flag breaks cycles.
 
 mod bundle;
 mod clone;
@@ -21,14 +24,15 @@ use pcmk_types::score::INFINITY;
 use sched_model::node_table::NodeTable;
 use sched_model::options::Placement;
 use sched_model::sort::merge_sort;
-use sched_model::{Cluster, Kind, NodeIdx, RscIdx};
+use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
 
-use self::colocation::Gather;
+use self::colocation::ScoreWalk;
 use self::group_tail::GroupTail;
-use self::walks::Walks;
+use self::walks::WalkBudget;
 use crate::common::nodes::compare_nodes;
 use crate::constraints::{
-    ColocationIdx, ColocationLists, Colocations, Constraints, Locations, Orderings, TicketNeeds,
+    ColocationIdx, ColocationLists, Colocations, Constraints, Locations, Orderings,
+    TicketConstraints,
 };
 use crate::score_log::ScoreLog;
 
@@ -42,20 +46,24 @@ pub(crate) fn assign_resources(
     deferred: &BTreeSet<RscIdx>,
     score_log: &mut ScoreLog,
 ) {
-    let Constraints { locations, colocations, orderings, ticket_needs } = constraints;
+    let Constraints { locations, colocations, orderings, tickets } = constraints;
     let mut assigner = Assigner {
         cluster,
         colocations,
         score_log,
         locations,
         orderings,
-        ticket_needs,
+        tickets,
         deferred,
-        walks: Walks::default(),
+        walks: WalkBudget::default(),
         group_tail: None,
     };
     assigner.assign_all();
     debug_assert!(assigner.group_tail.is_none(), "every group's assignment has completed");
+    debug_assert!(
+        cluster.resources.iter().all(|resource| !resource.is(RscFlags::ASSIGNING)),
+        "every assignment that has begun has completed"
+    );
 }
 
 struct Assigner<'a> {
@@ -64,21 +72,21 @@ struct Assigner<'a> {
     score_log: &'a mut ScoreLog,
     locations: &'a Locations,
     orderings: &'a Orderings,
-    ticket_needs: &'a TicketNeeds,
+    tickets: &'a TicketConstraints,
     /// The top-level resources that are assigned last, and influence no other (SCHED-39).
     deferred: &'a BTreeSet<RscIdx>,
-    walks: Walks,
+    walks: WalkBudget,
     /// Set while the later members of a simple group are being assigned.
     group_tail: Option<GroupTail>,
 }
 
 impl Assigner<'_> {
-    /// Places all resources: connections to remote nodes first.
+    /// Assigns remote connections first, because they decide which remote nodes are available.
     fn assign_all(&mut self) {
         if self.cluster.options.placement != Placement::Default {
             self.sort_resources();
         }
-        self.score_log.tell_capacities(self.cluster, "Original");
+        self.score_log.record_capacities(self.cluster, "Original");
         if self.cluster.have_remote_nodes {
             for rsc in self.cluster.top.clone() {
                 if self.cluster[rsc].is_remote_node {
@@ -94,10 +102,10 @@ impl Assigner<'_> {
                 self.assign(rsc, None, true);
             }
         }
-        self.score_log.tell_capacities(self.cluster, "Remaining");
+        self.score_log.record_capacities(self.cluster, "Remaining");
     }
 
-    /// Sorts resources for placement with regard to utilization.
+    /// Sorts the top-level resources for a placement strategy that considers utilization.
     fn sort_resources(&mut self) {
         let order = self.cluster.node_order.clone();
         let score = |this: &Self, node: NodeIdx| this.cluster[node].score;
@@ -108,15 +116,16 @@ impl Assigner<'_> {
         self.cluster.top = merge_sort(&top, &mut |a, b| self.compare_resources(a, b, &nodes));
     }
 
+    /// Orders by priority, then by the score on the current node, then by the scores on `nodes`.
     fn compare_resources(&mut self, one: RscIdx, two: RscIdx, nodes: &[NodeIdx]) -> Ordering {
         let by_priority = self.cluster[two].priority.cmp(&self.cluster[one].priority);
         if by_priority != Ordering::Equal || nodes.is_empty() {
             return by_priority;
         }
         let mut tables = [one, two].map(|rsc| {
-            let mut gather = Gather::of_itself();
-            self.walk_colocations(rsc, &mut gather);
-            gather.nodes.unwrap_or_default()
+            let mut walk = ScoreWalk::over_primaries();
+            self.walk_colocations(rsc, &mut walk);
+            walk.nodes.unwrap_or_default()
         });
         let [first, second] = &mut tables;
         let score = |table: &NodeTable, node: Option<NodeIdx>| {
@@ -132,7 +141,10 @@ impl Assigner<'_> {
         })
     }
 
-    /// Places a resource; says where, if that is one node.
+    /// Assigns a resource. Returns its node if it is a primitive or a colocated group that got one.
+    ///
+    /// `prefer` wins if no node has a higher score. With `stop_if_fail`, a resource that gets no
+    /// node is stopped. Without it, the caller may undo the assignment and try again.
     fn assign(
         &mut self,
         rsc: RscIdx,
@@ -147,8 +159,9 @@ impl Assigner<'_> {
         }
     }
 
-    /// What a colocation adds to a resource's scores or priority, seen from the dependent.
-    fn apply_coloc_to(
+    /// Applies a colocation to the dependent's scores or promotion priority, and returns the change
+    /// of that priority.
+    fn apply_colocation(
         &mut self,
         dependent: RscIdx,
         primary: RscIdx,
@@ -156,12 +169,12 @@ impl Assigner<'_> {
     ) -> i32 {
         match self.cluster[dependent].kind() {
             Kind::Group => self.colocate_group_with(dependent, primary, colocation),
-            _ => self.apply_coloc_from(dependent, primary, colocation),
+            _ => self.colocate_with_primary(dependent, primary, colocation),
         }
     }
 
-    /// What a colocation adds to a resource's scores or priority, seen from the other.
-    fn apply_coloc_from(
+    /// Like [`Self::apply_colocation`], once a dependent group has been resolved to a member.
+    fn colocate_with_primary(
         &mut self,
         dependent: RscIdx,
         primary: RscIdx,
@@ -174,9 +187,7 @@ impl Assigner<'_> {
             Kind::Bundle => self.colocate_with_bundle(dependent, primary, colocation),
         }
     }
-}
 
-impl Assigner<'_> {
     /// The colocations that apply to `rsc` as a dependent.
     fn this_with(&self, rsc: RscIdx) -> Vec<ColocationIdx> {
         self.colocation_lists().this_with(rsc)

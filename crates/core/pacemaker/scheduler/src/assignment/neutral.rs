@@ -1,34 +1,35 @@
-//! Resources that are colocated and add nothing to a score. Chains of them are common, and
-//! each resource asks all that come after it: so it is found out first whether there is
-//! anything to be added.
+//! Skips the parts of a walk that cannot change any score.
+//!
+//! Long chains of colocated resources without node preferences are common, and each resource in a
+//! chain would walk the rest of it. Testing for that case first is much cheaper than the walk.
 
 use sched_model::node_table::NodeTable;
 use sched_model::{Kind, NodeIdx, RscIdx};
 
 use super::Assigner;
-use super::colocation::Gather;
+use super::colocation::ScoreWalk;
 
 impl Assigner<'_> {
-    /// Whether a resource and all that depends on it leave what has been gathered as it is.
-    pub(super) fn adds_nothing(&self, source: RscIdx, gather: &mut Gather) -> bool {
-        if gather.this_with || gather.nonnegative || gather.colocation.is_none() {
+    /// Whether `source` and all its dependents would leave the walk's scores unchanged.
+    pub(super) fn adds_nothing(&self, source: RscIdx, walk: &mut ScoreWalk) -> bool {
+        if walk.follows_primaries || walk.nonnegative || walk.colocation.is_none() {
             return false;
         }
-        let Some(nodes) = &gather.nodes else { return false };
-        if let Some(until) = gather.something_from {
+        let Some(nodes) = &walk.nodes else { return false };
+        if let Some(until) = walk.next_contributor {
             if until == source {
-                gather.something_from = None;
+                walk.next_contributor = None;
             }
             return false;
         }
-        let found = self.first_that_counts(source, nodes);
-        gather.something_from = found.filter(|found| *found != source);
+        let found = self.first_contributor(source, nodes);
+        walk.next_contributor = found.filter(|found| *found != source);
         found.is_none()
     }
 
-    /// The first of a resource and its dependents that may add something to the scores of
-    /// these nodes.
-    fn first_that_counts(&self, source: RscIdx, nodes: &NodeTable) -> Option<RscIdx> {
+    /// The first resource among `source` and its dependents that may change the scores of these
+    /// nodes.
+    fn first_contributor(&self, source: RscIdx, nodes: &NodeTable) -> Option<RscIdx> {
         let nodes = nodes.nodes();
         if self.cluster.have_remote_nodes
             || !nodes.iter().all(|node| self.cluster.is_available(*node))
@@ -57,7 +58,7 @@ impl Assigner<'_> {
         None
     }
 
-    /// Whether a resource would run on each of these nodes as gladly as on any other.
+    /// Whether a resource is a top-level primitive with a score of 0 on all these nodes.
     fn is_indifferent(&self, rsc: RscIdx, nodes: &[NodeIdx]) -> bool {
         let resource = &self.cluster[rsc];
         resource.kind() == Kind::Primitive

@@ -1,4 +1,4 @@
-//! Placing a primitive.
+//! Assigns a primitive to its best node, and records or undoes an assignment.
 
 use cib_status::Held;
 use pcmk_types::Task;
@@ -12,7 +12,7 @@ use sched_model::{ActionFlags, Cluster, NodeIdx, Role, RscFlags, RscIdx};
 use super::Assigner;
 use super::utilization::{consume_capacity, release_capacity};
 use crate::causes;
-use crate::causes::cause_of;
+use crate::causes::from_hold;
 use crate::common::nodes::{any_usable, best_node};
 use crate::constraints::ColocationIdx;
 use crate::detail_log::log_assignment;
@@ -38,7 +38,7 @@ impl Assigner<'_> {
         self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
         self.apply_lasting_colocations(rsc);
         self.limit_role(rsc);
-        self.score_log.tell_scores(self.cluster, rsc, "pcmk__primitive_assign");
+        self.score_log.record_scores(self.cluster, rsc, "pcmk__primitive_assign");
         if self.cluster.options.fencing && !self.cluster.options.have_fencing {
             self.cluster[rsc].flags.clear(RscFlags::MANAGED);
         }
@@ -65,13 +65,13 @@ impl Assigner<'_> {
         log_assignment(self.cluster, rsc, stop_if_fail);
         self.cluster[rsc].flags.clear(RscFlags::ASSIGNING);
         if self.cluster[rsc].is_remote_node {
-            self.connection_assigned(rsc);
+            self.update_remote_node(rsc);
         }
         self.cluster[rsc].assigned_node()
     }
 
-    /// Applies colocations: mandatory ones first, and what it depends on before what
-    /// depends on it.
+    /// Applies the mandatory colocations and then the optional ones. In each pass, the resource's
+    /// primaries come before the dependents in `with_this`.
     pub(super) fn apply_all_colocations(&mut self, rsc: RscIdx, with_this: &[ColocationIdx]) {
         let this_with = self.this_with(rsc);
         for mandatory in [true, false] {
@@ -94,26 +94,28 @@ impl Assigner<'_> {
         }
     }
 
+    /// Assigns a colocation's primary if necessary, and applies the colocation to `rsc`. An
+    /// optional anti-colocation, or one for the promoted role, is undone if it leaves no node.
     fn apply_this_with(&mut self, index: ColocationIdx, rsc: RscIdx) {
         let colocation = &self.colocations[index];
         let (primary, score) = (colocation.primary, colocation.score);
         let optional =
             colocation.dependent_role >= Role::Promoted || (score < 0 && score > -INFINITY);
-        let mut archive = optional.then(|| self.cluster[rsc].allowed.clone());
+        let mut saved_scores = optional.then(|| self.cluster[rsc].allowed.clone());
         if self.cluster[primary].is(RscFlags::UNASSIGNED) {
             self.assign(primary, None, true);
         }
         if score.abs() < INFINITY && self.ban_full_nodes(rsc) {
-            archive = optional.then(|| self.cluster[rsc].allowed.clone());
+            saved_scores = optional.then(|| self.cluster[rsc].allowed.clone());
         }
         let mark = self.cluster.mark(rsc);
-        self.apply_coloc_to(rsc, primary, index);
+        self.apply_colocation(rsc, primary, index);
         self.because_of_colocation(index);
         self.cluster.settle(rsc);
-        if let Some(archive) = archive
+        if let Some(saved_scores) = saved_scores
             && !any_usable(self.cluster, &self.cluster[rsc].allowed)
         {
-            self.cluster[rsc].allowed = archive;
+            self.cluster[rsc].allowed = saved_scores;
             self.cluster.take_back(rsc, mark);
             self.cluster.reports.info("apply_this_with", || {
                 let (rsc, primary) = (&self.cluster[rsc].id, &self.cluster[primary].id);
@@ -125,6 +127,8 @@ impl Assigner<'_> {
         }
     }
 
+    /// Bans a resource that must be stopped, and keeps one from starting or being promoted under
+    /// `no-quorum-policy=freeze`.
     fn limit_role(&mut self, rsc: RscIdx) {
         let (role, next_role) = (self.cluster[rsc].role, self.cluster[rsc].next_role);
         if next_role == Role::Stopped {
@@ -145,7 +149,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// Places a resource on the best node there is.
+    /// Assigns the resource to its best allowed node, or to `prefer` if that is as good.
     fn assign_best(&mut self, rsc: RscIdx, prefer: Option<NodeIdx>, stop_if_fail: bool) {
         let most_free = self.ban_insufficient_capacity(rsc);
         let prefer = prefer.or(most_free);
@@ -171,7 +175,7 @@ impl Assigner<'_> {
         self.assign_to(rsc, chosen, false, stop_if_fail);
     }
 
-    /// The node that a resource is on, if none is better than that.
+    /// Returns the current node if its score equals that of `best`, and otherwise `best`.
     fn stay_if_as_good(&self, rsc: RscIdx, best: NodeIdx, current: Option<NodeIdx>) -> NodeIdx {
         let allowed = &self.cluster[rsc].allowed;
         let score = |node: NodeIdx| allowed.get(node).map_or(-INFINITY, |entry| entry.score);
@@ -180,7 +184,7 @@ impl Assigner<'_> {
         if in_unique || score(best) <= 0 || !self.cluster.is_available(best) {
             return best;
         }
-        // Where it runs counts with the node's own score, not the resource's there.
+        // [NODE-1] Upstream tests the node's own score here, not the resource's score on it.
         let Some(running) = current
             .filter(|node| self.cluster.is_available(*node) && self.cluster[*node].score >= 0)
         else {
@@ -195,7 +199,8 @@ impl Assigner<'_> {
         self.cluster.is_guest(node) && !(self.cluster.verdict.is_planned && is_withdrawn)
     }
 
-    /// Notes where a resource was placed; says whether that is new.
+    /// Records the assignment of a resource and its children, and returns whether it has changed.
+    /// Unless `force` is set, an unavailable node or a negative score counts as no node.
     fn assign_to(
         &mut self,
         rsc: RscIdx,
@@ -228,7 +233,7 @@ impl Assigner<'_> {
                 self.cluster[rsc].assigned = Some((node, score));
                 self.cluster[node].placed += 1;
                 consume_capacity(self.cluster, node, rsc);
-                self.score_log.tell_utilization(self.cluster, rsc, node);
+                self.score_log.record_utilization(self.cluster, rsc, node);
             }
             None if stop_if_fail => {
                 self.cluster[rsc].next_role = Role::Stopped;
@@ -239,13 +244,13 @@ impl Assigner<'_> {
         changed
     }
 
-    /// A node whose connection has a place is as good as online.
-    fn connection_assigned(&mut self, rsc: RscIdx) {
+    /// A remote node counts as online if its connection will run, and as shutting down otherwise.
+    fn update_remote_node(&mut self, rsc: RscIdx) {
         let Some(node) = self.cluster.node_named(&self.cluster[rsc].id) else { return };
         let will_run =
             self.cluster[rsc].assigned.is_some() && self.cluster[rsc].next_role != Role::Stopped;
-        let is_expected = will_run && !self.may_stay_away(rsc, node);
-        // Attempts that come and go must not displace other resources.
+        let is_expected = will_run && !self.may_fail_to_connect(rsc, node);
+        // [SCHED-54] A connection that keeps failing must not displace other resources.
         if let Some(host) = self.cluster[rsc].assigned_node().filter(|_| will_run && !is_expected) {
             self.cluster[host].placed = self.cluster[host].placed.saturating_sub(1);
         }
@@ -262,7 +267,7 @@ impl Assigner<'_> {
 
     /// [SCHED-54] Whether a remote node is empty, and was fenced or has failed a connection. The
     /// resources that were assigned to it would be down during every attempt to connect.
-    fn may_stay_away(&mut self, connection: RscIdx, node: NodeIdx) -> bool {
+    fn may_fail_to_connect(&mut self, connection: RscIdx, node: NodeIdx) -> bool {
         let is_empty = !self.cluster[node].unseen && self.cluster[node].running.is_empty();
         if !self.cluster.verdict.is_planned || !is_empty || self.cluster.is_guest(node) {
             return false;
@@ -280,10 +285,12 @@ impl Assigner<'_> {
         let is_wanted = resource.running_on.is_empty() && resource.next_role != Role::Stopped;
         let mut holds = self.cluster.verdict.holds.iter().filter(|_| is_wanted);
         let hold = holds.find(|hold| hold.covers(&Held::Connection.task(), &resource.id))?;
-        Some(cause_of(self.cluster, hold))
+        Some(from_hold(self.cluster, hold))
     }
 }
 
+/// Updates the existing actions of a resource that got no node: stops become required, and starts
+/// and the monitors that expect it to run become unrunnable.
 fn adjust_actions_of_stopped(cluster: &mut Cluster, rsc: RscIdx) {
     for action in cluster[rsc].actions.clone() {
         let action = &mut cluster.actions[action];
@@ -302,7 +309,7 @@ fn adjust_actions_of_stopped(cluster: &mut Cluster, rsc: RscIdx) {
     }
 }
 
-/// Takes back where a resource, or all that is in it, was placed.
+/// Undoes the assignment of a resource and its children, and releases their capacity.
 pub(super) fn unassign(cluster: &mut Cluster, rsc: RscIdx) {
     cluster[rsc].flags.set(RscFlags::UNASSIGNED);
     if !cluster[rsc].children.is_empty() {

@@ -1,4 +1,7 @@
-//! Promotion: which instances, and where.
+//! Chooses the instances of a promotable clone to promote, once they have been assigned.
+//!
+//! An instance's `priority` starts as its promotion score, and role constraints change it. Its
+//! `sort_index` then adds the clone's score on that node, and the best instances are promoted.
 
 use std::cmp::Ordering;
 
@@ -10,21 +13,22 @@ use sched_model::sort::merge_sort;
 use sched_model::{NodeIdx, Role, RscFlags, RscIdx, Whence};
 
 use super::Assigner;
-use super::colocation::same_coloc_value;
+use super::colocation::same_attr_value;
 use crate::causes;
-use crate::common::nodes::score_of;
+use crate::common::nodes::parse_score_or_zero;
 use crate::common::resources::{compatible_instance, node_in_role};
 use crate::constraints::tickets::ticket_cause;
 use crate::constraints::{Colocation, ColocationIdx};
 
-/// A promotion score, and whether an attribute gave it.
 #[derive(Debug, Clone, Copy, Default)]
-struct Promotion {
+struct PromotionScore {
     score: i32,
-    given: bool,
+    /// A node attribute provides the score, which is not just the default of 0.
+    is_set: bool,
 }
 
 impl Assigner<'_> {
+    /// The instance of the primitive `name` that is active on a node.
     fn active_anonymous(&self, clone: RscIdx, name: &str, node: NodeIdx) -> Option<RscIdx> {
         self.cluster[clone].children.iter().find_map(|child| self.active_inside(*child, name, node))
     }
@@ -45,6 +49,8 @@ impl Assigner<'_> {
         })
     }
 
+    /// Whether a node's promotion score counts for this instance: it must be allowed there, and be
+    /// active or probed there, unless it has not been probed anywhere yet.
     fn promotion_applies(&self, rsc: RscIdx, node: NodeIdx) -> bool {
         let resource = &self.cluster[rsc];
         let allowed = || resource.allowed.get(node).is_some_and(|entry| entry.score >= 0);
@@ -63,6 +69,7 @@ impl Assigner<'_> {
         (unknown || known) && allowed()
     }
 
+    /// Reads the node attribute in which the agent stores its promotion score.
     fn promotion_attr(&self, rsc: RscIdx, node: NodeIdx, name: &str) -> Option<&str> {
         let resource = &self.cluster[rsc];
         let target = resource.meta("container-attribute-target");
@@ -70,19 +77,20 @@ impl Assigner<'_> {
         self.cluster.node_attr(node, &format!("master-{name}"), target, assigned)
     }
 
-    fn promotion_score(&self, rsc: RscIdx, node: NodeIdx) -> Promotion {
+    /// An instance's promotion score on a node. That of a group is the sum of its members' scores.
+    fn promotion_score(&self, rsc: RscIdx, node: NodeIdx) -> PromotionScore {
         let resource = &self.cluster[rsc];
         if !resource.children.is_empty() {
-            let mut sum = Promotion::default();
+            let mut sum = PromotionScore::default();
             for child in &resource.children {
                 let one = self.promotion_score(*child, node);
                 sum.score = sum.score.saturating_add(one.score);
-                sum.given |= one.given;
+                sum.is_set |= one.is_set;
             }
             return sum;
         }
         if !self.promotion_applies(rsc, node) {
-            return Promotion::default();
+            return PromotionScore::default();
         }
         let name = resource.history_name.as_deref().unwrap_or(&resource.id);
         let mut value = self.promotion_attr(rsc, node, name);
@@ -92,13 +100,13 @@ impl Assigner<'_> {
                 value = self.promotion_attr(rsc, node, base);
             }
         }
-        value.map_or_else(Promotion::default, |value| Promotion {
-            score: score_of(self.cluster, value),
-            given: true,
+        value.map_or_else(PromotionScore::default, |value| PromotionScore {
+            score: parse_score_or_zero(self.cluster, value),
+            is_set: true,
         })
     }
 
-    /// Lets promotion scores count where instances are placed.
+    /// Adds positive promotion scores to the instances' node scores, once per clone.
     pub(super) fn add_promotion_scores(&mut self, clone: RscIdx) {
         match &mut self.cluster[clone].variant {
             Variant::Clone(data) if !data.promotion_added => data.promotion_added = true,
@@ -139,17 +147,15 @@ impl Assigner<'_> {
             self.set_instance_role(instance, &mut promoted);
         }
         self.cluster.reports.info("pcmk__set_instance_roles", || {
-            let most = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);
-            format!(
-                "{}: Promoted {promoted} instances of a possible {most}",
-                self.cluster[clone].id
-            )
+            let max = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);
+            format!("{}: Promoted {promoted} instances of a possible {max}", self.cluster[clone].id)
         });
     }
 
+    /// Computes an instance's promotion priority from its score, locations and colocations.
     fn set_instance_priority(&mut self, instance: RscIdx, clone: RscIdx) {
         if self.cluster.state(instance, true) == Role::Started {
-            self.call_unpromoted(instance);
+            self.mark_unpromoted(instance);
         }
         let Some(chosen) = self.cluster.location(instance, Whence::Assigned) else { return };
         let next_role = self.cluster.state(instance, false);
@@ -157,17 +163,17 @@ impl Assigner<'_> {
             Role::Started | Role::Unknown => {
                 let promotion = self.promotion_score(instance, chosen);
                 self.cluster[instance].priority =
-                    if promotion.given { promotion.score } else { -1 };
+                    if promotion.is_set { promotion.score } else { -1 };
             }
             Role::Unpromoted | Role::Stopped => self.cluster[instance].priority = -INFINITY,
             Role::Promoted => {}
         }
-        for whose in [instance, clone] {
-            self.apply_promoted_locations(instance, whose, chosen);
+        for owner in [instance, clone] {
+            self.apply_promoted_locations(instance, owner, chosen);
         }
         for index in self.this_with(instance) {
             let primary = self.colocations[index].primary;
-            self.apply_coloc_to(instance, primary, index);
+            self.apply_colocation(instance, primary, index);
             self.because_of_colocation(index);
             self.cluster.settle_tree(instance);
         }
@@ -178,22 +184,24 @@ impl Assigner<'_> {
         }
     }
 
-    fn call_unpromoted(&mut self, rsc: RscIdx) {
+    /// In a promotable clone, the current role `Started` means `Unpromoted`.
+    fn mark_unpromoted(&mut self, rsc: RscIdx) {
         if self.cluster[rsc].role == Role::Started {
             self.cluster[rsc].role = Role::Unpromoted;
         }
         for child in self.cluster[rsc].children.clone() {
-            self.call_unpromoted(child);
+            self.mark_unpromoted(child);
         }
     }
 
-    fn apply_promoted_locations(&mut self, instance: RscIdx, whose: RscIdx, chosen: NodeIdx) {
-        for &location in self.locations.of(whose).iter().rev() {
+    /// Adds the scores that the promoted-role locations of `owner` give to the instance's node.
+    fn apply_promoted_locations(&mut self, instance: RscIdx, owner: RscIdx, chosen: NodeIdx) {
+        for &location in self.locations.of(owner).iter().rev() {
             let location = &self.locations[location];
             if location.role != Role::Promoted {
                 continue;
             }
-            // Nodes of a rule were put in front of each other.
+            // Upstream builds a rule's node list in reverse, so the last entry wins.
             let here = location.nodes.iter().rev().find(|(node, _)| *node == chosen);
             if let Some((_, score)) = here.copied() {
                 self.cluster[instance].priority =
@@ -202,6 +210,8 @@ impl Assigner<'_> {
         }
     }
 
+    /// Sorts the instances by their suitability for promotion, which includes the preferences of
+    /// the dependents of the promoted role. It does so once per clone.
     fn sort_promotable(&mut self, clone: RscIdx) {
         match &mut self.cluster[clone].variant {
             Variant::Clone(data) if !data.promotion_constrained => {
@@ -226,7 +236,7 @@ impl Assigner<'_> {
             let Colocation { dependent, primary_role, .. } = self.colocations[index];
             if primary_role == Role::Promoted && self.has_influence(index, None) {
                 let table = self.cluster[clone].allowed.clone();
-                let table = self.gather_into(table, clone, dependent, index, true, true);
+                let table = self.add_scores_to_table(table, clone, dependent, index, true, true);
                 self.cluster[clone].allowed = table;
                 self.because_of_colocation(index);
                 self.cluster.settle(clone);
@@ -267,9 +277,11 @@ impl Assigner<'_> {
             .then_with(|| self.compare_instances(one, two))
     }
 
+    /// Promotes an instance if it qualifies and `promoted-max` allows it. Otherwise its next role
+    /// is unpromoted or stopped.
     fn set_instance_role(&mut self, instance: RscIdx, promoted: &mut i32) {
         let clone = self.cluster.uber_parent(instance);
-        self.score_log.tell_promotion_score(self.cluster, instance);
+        self.score_log.record_promotion_score(self.cluster, instance);
         let max = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);
         let more = *promoted < max || !self.cluster[clone].is(RscFlags::MANAGED);
         let chosen = match self.cluster[instance].sort_index < 0 || !more {
@@ -304,7 +316,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// Where an instance would be promoted, if it can be.
+    /// The node of an instance, if the instance can be promoted there.
     fn promotion_node(&self, rsc: RscIdx) -> Option<NodeIdx> {
         let resource = &self.cluster[rsc];
         if resource.children.iter().any(|child| self.promotion_node(*child).is_none()) {
@@ -345,8 +357,8 @@ impl Assigner<'_> {
         }
     }
 
-    /// Applies a colocation with promoted, or unpromoted, instances to a dependent.
-    pub(super) fn update_with_promotable(
+    /// Applies a colocation with one role of a clone to the scores of an unassigned dependent.
+    pub(super) fn colocate_with_role(
         &mut self,
         dependent: RscIdx,
         clone: RscIdx,
@@ -361,10 +373,10 @@ impl Assigner<'_> {
                 continue;
             }
             if score < INFINITY {
-                let value = self.coloc_attr(node, &attribute, clone).map(str::to_owned);
+                let value = self.colocation_attr(node, &attribute, clone).map(str::to_owned);
                 let mut allowed = self.cluster[dependent].allowed.clone();
                 for (other, entry) in allowed.iter_mut() {
-                    let own = self.coloc_attr(other, &attribute, dependent);
+                    let own = self.colocation_attr(other, &attribute, dependent);
                     let same = match (&value, own) {
                         (None, None) => true,
                         (Some(value), Some(own)) => value.eq_ignore_ascii_case(own),
@@ -389,7 +401,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// The score with which an instance, or what is in it, was placed on a node.
+    /// The score with which an instance, or its first member, was assigned.
     fn assigned_score(&self, rsc: RscIdx) -> i32 {
         let resource = &self.cluster[rsc];
         if let Some(first) = resource.children.first() {
@@ -398,7 +410,9 @@ impl Assigner<'_> {
         resource.assigned.map_or(0, |(_, score)| score)
     }
 
-    pub(super) fn update_promotable_priority(
+    /// Applies a colocation with one role of a clone to an assigned instance's promotion priority.
+    /// Returns the change.
+    pub(super) fn colocate_promotion_with_role(
         &mut self,
         dependent: RscIdx,
         clone: RscIdx,
@@ -434,16 +448,16 @@ impl Assigner<'_> {
             None => self.cluster[dependent].allowed.nodes(),
         };
         self.cluster[clone].children.iter().any(|instance| {
-            let value = |node| self.coloc_attr(node, &colocation.attribute, *instance);
+            let value = |node| self.colocation_attr(node, &colocation.attribute, *instance);
             node_in_role(self.cluster, *instance, role, false).is_some_and(|own| {
-                candidates.iter().any(|node| same_coloc_value(value(own), value(*node)))
+                candidates.iter().any(|node| same_attr_value(value(own), value(*node)))
             })
         })
     }
 
-    /// Without its ticket, nothing of a clone is promoted.
+    /// Bans the clone, and so prevents all promotions, if its promoted role lacks a ticket.
     fn require_promotion_tickets(&mut self, clone: RscIdx) {
-        let needs = self.ticket_needs.of(clone);
+        let needs = self.tickets.of(clone);
         for need in needs.iter().filter(|need| need.role == Role::Promoted) {
             let ticket = self.cluster.tickets.get(&need.ticket);
             if ticket.is_none_or(|ticket| !ticket.granted || ticket.standby) {

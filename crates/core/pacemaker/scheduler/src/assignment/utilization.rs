@@ -1,4 +1,4 @@
-//! Utilization: whether there is room.
+//! Utilization: keeps resources off the nodes that lack the capacity for them.
 
 use std::sync::Arc;
 
@@ -10,26 +10,26 @@ use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
 
 use super::Assigner;
 use crate::causes;
-use crate::common::nodes::{amount, compare_capacities};
+use crate::common::nodes::{capacity_of, compare_capacities};
 use crate::common::resources::is_colocated_group;
 
-fn add(capacity: &mut Capacity, what: &Capacity) {
-    for (name, value) in what {
+fn add_capacity(capacity: &mut Capacity, utilization: &Capacity) {
+    for (name, value) in utilization {
         let slot = capacity.entry(Arc::clone(name)).or_insert(0);
         *slot = slot.saturating_add(*value);
     }
 }
 
-fn take(capacity: &mut Capacity, what: &Capacity) {
-    for (name, value) in what {
+fn subtract_capacity(capacity: &mut Capacity, utilization: &Capacity) {
+    for (name, value) in utilization {
         let slot = capacity.entry(Arc::clone(name)).or_insert(0);
         *slot = slot.saturating_sub(*value);
     }
 }
 
 impl Assigner<'_> {
-    fn has_room(&self, node: NodeIdx, needed: &Capacity) -> bool {
-        needed.iter().all(|(name, value)| *value <= amount(&self.cluster[node].capacity, name))
+    fn has_capacity(&self, node: NodeIdx, needed: &Capacity) -> bool {
+        needed.iter().all(|(name, value)| *value <= capacity_of(&self.cluster[node].capacity, name))
     }
 
     /// [SCHED-43] Bans the nodes without room for the resource alone. An optional colocation can
@@ -43,7 +43,7 @@ impl Assigner<'_> {
         }
         let needed = self.cluster[rsc].utilization.clone();
         let usable = self.cluster[rsc].allowed.iter().filter(|(_, entry)| entry.score > -INFINITY);
-        let full = usable.map(|(node, _)| node).filter(|node| !self.has_room(*node, &needed));
+        let full = usable.map(|(node, _)| node).filter(|node| !self.has_capacity(*node, &needed));
         let full: Vec<_> = full.collect();
         for &node in &full {
             self.cluster.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
@@ -52,24 +52,25 @@ impl Assigner<'_> {
         !full.is_empty()
     }
 
-    /// Keeps a resource from nodes without room; hands back the node with the most room
-    /// where none has enough for all that goes with it.
+    /// Bans the nodes that cannot hold the resource together with those that must run with it. If
+    /// no node can, only the resource's own needs count, and the node with the most free capacity
+    /// is returned as the preferred one.
     pub(super) fn ban_insufficient_capacity(&mut self, rsc: RscIdx) -> Option<NodeIdx> {
         if self.cluster.options.placement == Placement::Default {
             return None;
         }
-        let mut together = Vec::new();
-        self.colocated_resources(rsc, rsc, &mut together);
-        together.reverse();
-        if together.is_empty() {
+        let mut colocated = Vec::new();
+        self.colocated_resources(rsc, rsc, &mut colocated);
+        colocated.reverse();
+        if colocated.is_empty() {
             return None;
         }
-        if !together.contains(&rsc) {
-            together.push(rsc);
+        if !colocated.contains(&rsc) {
+            colocated.push(rsc);
         }
         let mut needed = Capacity::new();
-        for other in together.clone() {
-            self.add_utilization(other, &together, &mut needed);
+        for other in colocated.clone() {
+            self.add_utilization(other, &colocated, &mut needed);
         }
         let usable: Vec<NodeIdx> = self.cluster[rsc]
             .allowed
@@ -84,10 +85,10 @@ impl Assigner<'_> {
                 most_capable = Some(*node);
             }
         }
-        let any_capable = usable.iter().any(|node| self.has_room(*node, &needed));
+        let any_capable = usable.iter().any(|node| self.has_capacity(*node, &needed));
         let needed = if any_capable { needed } else { self.cluster[rsc].utilization.clone() };
         for node in usable {
-            if !self.has_room(node, &needed) {
+            if !self.has_capacity(node, &needed) {
                 self.cluster.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
                 self.cluster.add_score(rsc, node, -INFINITY);
             }
@@ -95,13 +96,15 @@ impl Assigner<'_> {
         most_capable.filter(|_| !any_capable)
     }
 
+    /// Adds the utilization of an unassigned resource to `sum`. Members that are in `all` are left
+    /// to the caller. A clone or bundle counts as one instance.
     fn add_utilization(&self, rsc: RscIdx, all: &[RscIdx], sum: &mut Capacity) {
         if !self.cluster[rsc].is(RscFlags::UNASSIGNED) {
             return;
         }
         let children = &self.cluster[rsc].children;
         match self.cluster[rsc].kind() {
-            Kind::Primitive => add(sum, &self.cluster[rsc].utilization),
+            Kind::Primitive => add_capacity(sum, &self.cluster[rsc].utilization),
             Kind::Group => {
                 let in_clone = self.cluster[rsc]
                     .parent
@@ -142,7 +145,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// Everything that must run where a resource runs; the last found comes first.
+    /// Collects `rsc` and all resources that mandatory colocations tie to its node.
     fn colocated_resources(&self, rsc: RscIdx, origin: RscIdx, found: &mut Vec<RscIdx>) {
         if self.cluster[rsc].kind() == Kind::Group {
             let in_clone = self.cluster[rsc]
@@ -189,11 +192,11 @@ impl Assigner<'_> {
 }
 
 pub(super) fn consume_capacity(cluster: &mut Cluster, node: NodeIdx, rsc: RscIdx) {
-    let what = cluster[rsc].utilization.clone();
-    take(&mut cluster[node].capacity, &what);
+    let utilization = cluster[rsc].utilization.clone();
+    subtract_capacity(&mut cluster[node].capacity, &utilization);
 }
 
 pub(super) fn release_capacity(cluster: &mut Cluster, node: NodeIdx, rsc: RscIdx) {
-    let what = cluster[rsc].utilization.clone();
-    add(&mut cluster[node].capacity, &what);
+    let utilization = cluster[rsc].utilization.clone();
+    add_capacity(&mut cluster[node].capacity, &utilization);
 }

@@ -1,15 +1,15 @@
-//! Bounds the work of gathering scores from colocated resources [COLOCATION-2].
+//! Bounds the work of adding up the scores of colocated resources [COLOCATION-2].
 //!
-//! Upstream follows every path through the colocations, and a resource contributes its scores
-//! once for each path that reaches it. A set with a negative score, or a chain of diamonds,
-//! has exponentially many paths. We follow the same paths, and so compute the same scores,
-//! until the plan's budget for repeated visits is spent. After that a walk soon stops
-//! repeating visits. The budget counts steps and not time, so every node decides alike.
+//! Upstream follows every path through the colocations, and a resource contributes its scores once
+//! for each path that reaches it. A set with a negative score, or a chain of diamonds, has
+//! exponentially many paths. We follow the same paths, and so compute the same scores, until the
+//! plan's budget for repeated visits is spent. After that a walk soon stops repeating visits. The
+//! budget counts steps and not time, so every node computes the same plan.
 
 use sched_model::RscIdx;
 
 use super::Assigner;
-use super::colocation::Gather;
+use super::colocation::ScoreWalk;
 
 /// The budget of a plan: repeated visits, each multiplied by the number of nodes.
 const PLAN_BUDGET: usize = 8_000_000;
@@ -18,22 +18,32 @@ const PLAN_BUDGET: usize = 8_000_000;
 /// large one.
 const FREE_REPEATS: usize = 256;
 
+bitflags::bitflags! {
+    /// The kinds of paths on which a walk has reached a resource.
+    #[derive(Debug, Clone, Copy)]
+    struct Strengths: u8 {
+        const MANDATORY = 1;
+        const MANDATORY_NEGATIVE = 2;
+        const OPTIONAL = 4;
+    }
+}
+
 /// What the walks of one plan have visited and spent.
 #[derive(Debug, Default)]
-pub(crate) struct Walks {
+pub(crate) struct WalkBudget {
     /// The number of the current walk.
     current: usize,
     /// For each resource, the last walk that reached it and the strengths with which it did.
-    visits: Vec<(usize, u8)>,
+    visits: Vec<(usize, Strengths)>,
     /// Repeated visits in the current walk.
     repeats: usize,
     spent: usize,
 }
 
-impl Walks {
+impl WalkBudget {
     /// Starts a walk in which no resource has been visited yet.
     fn begin(&mut self, resources: usize) {
-        self.visits.resize(resources, (0, 0));
+        self.visits.resize(resources, (0, Strengths::empty()));
         self.current += 1;
         self.repeats = 0;
     }
@@ -42,16 +52,16 @@ impl Walks {
     fn admit(&mut self, rsc: RscIdx, factor: f32, nodes: usize) -> bool {
         // An optional path must not hide a mandatory one that reaches the resource later.
         let strength = match factor {
-            1.0.. => 1,
-            ..=-1.0 => 2,
-            _ => 4,
+            1.0.. => Strengths::MANDATORY,
+            ..=-1.0 => Strengths::MANDATORY_NEGATIVE,
+            _ => Strengths::OPTIONAL,
         };
         let (walk, strengths) = &mut self.visits[rsc.at()];
         if *walk != self.current {
-            (*walk, *strengths) = (self.current, 0);
+            (*walk, *strengths) = (self.current, Strengths::empty());
         }
-        if *strengths & strength == 0 {
-            *strengths |= strength;
+        if !strengths.contains(strength) {
+            strengths.insert(strength);
             return true;
         }
         self.repeats += 1;
@@ -66,10 +76,10 @@ impl Walks {
 
 impl Assigner<'_> {
     /// Adds the scores of a resource and of everything colocated with it.
-    pub(super) fn walk_colocations(&mut self, rsc: RscIdx, gather: &mut Gather) {
+    pub(super) fn walk_colocations(&mut self, rsc: RscIdx, walk: &mut ScoreWalk) {
         let had_budget = self.walks.spent <= PLAN_BUDGET;
         self.walks.begin(self.cluster.resources.len());
-        self.add_coloc_scores(rsc, gather);
+        self.add_colocated_scores(rsc, walk);
         if had_budget && self.walks.spent > PLAN_BUDGET {
             let text = format!(
                 "Colocations around {} form too many paths to follow each one (limit: \
@@ -93,7 +103,7 @@ mod tests {
     #[test]
     fn without_budget_only_new_strengths_and_free_repeats_are_admitted() {
         let rsc = RscIdx::new(0);
-        let mut walks = Walks { spent: PLAN_BUDGET, ..Walks::default() };
+        let mut walks = WalkBudget { spent: PLAN_BUDGET, ..WalkBudget::default() };
         for _ in 0..2 {
             walks.begin(1);
             let admitted = (0..1000).filter(|_| walks.admit(rsc, 0.5, 2)).count();

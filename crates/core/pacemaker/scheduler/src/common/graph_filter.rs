@@ -6,20 +6,21 @@ use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, Relation, RscFlags};
 
-/// Relations that only order or show actions, and change none.
-const NO_CHANGE: Relation = Relation::ORDERED
+/// Relations that only order actions or show them in the graph, and never block one.
+const ORDER_ONLY: Relation = Relation::ORDERED
     .with(Relation::THEN_IMPLIES_FIRST_GRAPHED)
     .with(Relation::FIRST_IMPLIES_THEN_GRAPHED);
 
 /// [SCHED-29] A `Serialize` order keeps two actions from overlapping. It requires neither.
-fn is_only_serialized(how: Relation, first_task: &Task) -> bool {
-    how.without(NO_CHANGE) == Relation::SERIALIZE
+fn is_only_serialized(relation: Relation, first_task: &Task) -> bool {
+    relation.without(ORDER_ONLY) == Relation::SERIALIZE
         && !mutant::active("SCHED-29/remove")
         && !(mutant::active("SCHED-29/weaken") && *first_task == Task::Start)
 }
 
-pub(crate) fn belongs_in_graph(cluster: &Cluster, at: ActionIdx) -> bool {
-    let action = &cluster.actions[at];
+/// Whether an action is required and runnable, and its node can execute it.
+pub(crate) fn belongs_in_graph(cluster: &Cluster, idx: ActionIdx) -> bool {
+    let action = &cluster.actions[idx];
     let optional = action.is(ActionFlags::OPTIONAL) && !action.is(ActionFlags::ALWAYS_IN_GRAPH);
     if !action.is(ActionFlags::RUNNABLE) || optional {
         return false;
@@ -40,38 +41,46 @@ pub(crate) fn belongs_in_graph(cluster: &Cluster, at: ActionIdx) -> bool {
         || (cluster[node].online && !cluster[node].unclean)
 }
 
-pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, at: ActionIdx, input: usize) -> bool {
-    let action = &cluster.actions[at];
+/// Whether the graph has the edge at position `input` of an action's `before` list. An edge that
+/// applies only on the same node is disabled for good if it does not apply.
+pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, idx: ActionIdx, input: usize) -> bool {
+    let action = &cluster.actions[idx];
     let related = action.before[input];
     if related.in_graph {
         return true;
     }
     let other = &cluster.actions[related.action];
-    let how = related.how;
+    let relation = related.how;
     let runnable = other.is(ActionFlags::RUNNABLE);
     let migratable = other.is(ActionFlags::MIGRATABLE);
     let stops = other.key.ends_with("_stop_0");
-    let blocks = !how.without(NO_CHANGE).is_none() && !is_only_serialized(how, &other.task);
-    let dead = !runnable
-        && (!blocks || how.any(Relation::MIN_RUNNABLE | Relation::UNMIGRATABLE_THEN_BLOCKS));
-    let replaced = migratable
-        && (how.has(Relation::IF_FIRST_UNMIGRATABLE) || (how == Relation::ORDERED && stops));
-    if how.is_none() || dead || replaced || is_abandoned_migration(cluster, at, related.action) {
+    let blocks =
+        !relation.without(ORDER_ONLY).is_none() && !is_only_serialized(relation, &other.task);
+    let is_ignorable = !runnable
+        && (!blocks || relation.any(Relation::MIN_RUNNABLE | Relation::UNMIGRATABLE_THEN_BLOCKS));
+    let is_replaced_by_migration = migratable
+        && (relation.has(Relation::IF_FIRST_UNMIGRATABLE)
+            || (relation == Relation::ORDERED && stops));
+    if relation.is_none()
+        || is_ignorable
+        || is_replaced_by_migration
+        || is_abandoned_migration(cluster, idx, related.action)
+    {
         return false;
     }
     let same = |one: Option<_>, two: Option<_>| one.is_some() && one == two;
     let optional = other.is(ActionFlags::OPTIONAL);
-    if how == Relation::IF_ON_SAME_NODE_OR_TARGET {
+    if relation == Relation::IF_ON_SAME_NODE_OR_TARGET {
         let migrates = action.task == Task::MigrateTo;
         let keep = match action.rsc {
             Some(rsc) if migrates => same(other.node, cluster[rsc].assigned_node()),
             _ => same(other.node, action.node) && !optional,
         };
-        return keep_input(cluster, at, input, keep);
+        return keep_input(cluster, idx, input, keep);
     }
-    if how == Relation::IF_REQUIRED_ON_SAME_NODE {
+    if relation == Relation::IF_REQUIRED_ON_SAME_NODE {
         let apart = other.node.is_some() && action.node.is_some() && other.node != action.node;
-        return keep_input(cluster, at, input, !apart && !optional);
+        return keep_input(cluster, idx, input, !apart && !optional);
     }
     let failed = other.rsc.filter(|rsc| {
         action.rsc != Some(*rsc)
@@ -86,9 +95,10 @@ pub(crate) fn input_belongs_in_graph(cluster: &mut Cluster, at: ActionIdx, input
     !optional || other.flags.any(shown) || belongs_in_graph(cluster, related.action)
 }
 
-fn keep_input(cluster: &mut Cluster, at: ActionIdx, input: usize, keep: bool) -> bool {
+/// Disables an edge unless `keep` is set, and returns `keep`.
+fn keep_input(cluster: &mut Cluster, idx: ActionIdx, input: usize, keep: bool) -> bool {
     if !keep {
-        cluster.actions[at].before[input].how = Relation::NONE;
+        cluster.actions[idx].before[input].how = Relation::NONE;
     }
     keep
 }
@@ -107,27 +117,27 @@ fn is_abandoned_migration(cluster: &Cluster, then: ActionIdx, first: ActionIdx) 
         && !is_kept
 }
 
-/// Whether an action comes round to itself through one of its inputs.
+/// Whether `begin` can be reached by following one input of an action backwards.
 pub(crate) fn has_loop(
     cluster: &mut Cluster,
     begin: ActionIdx,
-    at: ActionIdx,
+    idx: ActionIdx,
     input: usize,
 ) -> bool {
-    leads_back(cluster, begin, at, input, &mut std::collections::BTreeSet::new())
+    leads_back(cluster, begin, idx, input, &mut std::collections::BTreeSet::new())
 }
 
 /// `searched` keeps the search linear where many paths lead to one action.
 fn leads_back(
     cluster: &mut Cluster,
     begin: ActionIdx,
-    at: ActionIdx,
+    idx: ActionIdx,
     input: usize,
     searched: &mut std::collections::BTreeSet<ActionIdx>,
 ) -> bool {
-    let other = cluster.actions[at].before[input].action;
+    let other = cluster.actions[idx].before[input].action;
     if cluster.actions[other].is(ActionFlags::DETECT_LOOP)
-        || !input_belongs_in_graph(cluster, at, input)
+        || !input_belongs_in_graph(cluster, idx, input)
     {
         return false;
     }

@@ -1,4 +1,4 @@
-//! Nodes in the order in which they are preferred, and resources in that of placement.
+//! Queries on nodes and their scores, above all the order in which a resource prefers them.
 
 use std::cmp::Ordering;
 
@@ -10,7 +10,7 @@ use sched_model::options::Placement;
 use sched_model::sort::merge_sort;
 use sched_model::{Cluster, NodeIdx, RscIdx};
 
-/// The nodes of a table, the most preferred first.
+/// The nodes of a table, best first. `active` is the resource's current node, which wins a tie.
 pub(crate) fn preferred_nodes(
     cluster: &Cluster,
     table: &NodeTable,
@@ -20,14 +20,15 @@ pub(crate) fn preferred_nodes(
     merge_sort(&table.nodes(), &mut |a, b| compare_nodes(cluster, a, b, &score, active))
 }
 
-/// The most preferred node of a table: the first of [`Plan::preferred_nodes`].
+/// The first of [`preferred_nodes`], found without sorting where that is possible.
 pub(crate) fn best_node(
     cluster: &Cluster,
     table: &NodeTable,
     active: Option<NodeIdx>,
 ) -> Option<NodeIdx> {
     if cluster.options.placement == Placement::Balanced {
-        // Capacities have no order that holds for more than two nodes.
+        // The comparison of capacities is not transitive, so only the same sort finds the same
+        // node.
         return preferred_nodes(cluster, table, active).first().copied();
     }
     let score = |node: NodeIdx| table.get(node).map_or(-INFINITY, |entry| entry.score);
@@ -35,6 +36,7 @@ pub(crate) fn best_node(
     nodes.min_by(|a, b| compare_nodes(cluster, *a, *b, &score, active))
 }
 
+/// Orders nodes by score, then as `placement-strategy` specifies, and then by name.
 pub(crate) fn compare_nodes(
     cluster: &Cluster,
     one: NodeIdx,
@@ -59,26 +61,26 @@ pub(crate) fn compare_nodes(
         .then_with(by_name)
 }
 
-/// Which of two nodes has more left; the one with more comes first.
+/// Orders first the node that has more free capacity in the greater number of attributes.
 pub(crate) fn compare_capacities(cluster: &Cluster, one: NodeIdx, two: NodeIdx) -> Ordering {
     let (one, two) = (&cluster[one].capacity, &cluster[two].capacity);
     let mut balance = 0;
     for (name, value) in one {
-        balance += order_of(amount(two, name).cmp(value));
+        balance += sign_of(capacity_of(two, name).cmp(value));
     }
     for (_, value) in two.iter().filter(|(name, _)| !one.contains_key(*name)) {
-        balance += order_of(value.cmp(&0));
+        balance += sign_of(value.cmp(&0));
     }
     balance.cmp(&0)
 }
 
-/// Nodes that a resource has a score for, in the order of their names.
+/// The allowed nodes of a resource, sorted by name.
 pub(crate) fn allowed_by_name(cluster: &Cluster, rsc: RscIdx) -> Vec<NodeIdx> {
     let allowed = |node: &NodeIdx| cluster[rsc].allowed.has(*node);
     cluster.node_order.iter().copied().filter(allowed).collect()
 }
 
-/// Whether a node of a table can be used.
+/// Whether the table has an available node whose score is not negative.
 pub(crate) fn any_usable(cluster: &Cluster, table: &NodeTable) -> bool {
     table.iter().any(|(node, entry)| cluster.is_usable(node, entry))
 }
@@ -89,16 +91,16 @@ pub(crate) fn fencing_hold(cluster: &Cluster, node: NodeIdx) -> Option<&Hold> {
     holds.find(|hold| hold.held == Held::Fencing && *hold.node == *cluster[node].name)
 }
 
-/// A score as constraints have them: what is none counts as 0.
-pub(crate) fn score_of(cluster: &Cluster, word: &str) -> i32 {
+/// Parses a score, which may be `red`, `yellow` or `green`. An invalid one counts as 0.
+pub(crate) fn parse_score_or_zero(cluster: &Cluster, word: &str) -> i32 {
     parse_score_with(word, &cluster.options.colours).unwrap_or(0)
 }
 
-pub(crate) fn amount(capacity: &Capacity, name: &str) -> i32 {
+pub(crate) fn capacity_of(capacity: &Capacity, name: &str) -> i32 {
     capacity.get(name).copied().unwrap_or(0)
 }
 
-fn order_of(order: Ordering) -> i32 {
+fn sign_of(order: Ordering) -> i32 {
     match order {
         Ordering::Less => -1,
         Ordering::Equal => 0,

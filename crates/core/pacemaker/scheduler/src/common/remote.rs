@@ -10,11 +10,12 @@ use super::graph_filter::belongs_in_graph;
 pub(crate) fn stays_disconnected(cluster: &Cluster, node: NodeIdx) -> bool {
     cluster[node].connection.is_some_and(|connection| {
         is_known_to_be_down(cluster, connection)
-            && due_action(cluster, connection, &Task::Start).is_none()
+            && scheduled_action(cluster, connection, &Task::Start).is_none()
     })
 }
 
-/// Upstream sends notifications even through a connection that is not usable.
+/// Whether a connection has failed or has no healthy host. It is always false for an input that the
+/// planner has not prepared, because upstream sends notifications through such a connection.
 pub(crate) fn is_known_to_be_down(cluster: &Cluster, connection: RscIdx) -> bool {
     let host = cluster.current_node(connection);
     let has_host = host.is_some_and(|host| cluster[host].online && !cluster[host].unclean);
@@ -23,8 +24,9 @@ pub(crate) fn is_known_to_be_down(cluster: &Cluster, connection: RscIdx) -> bool
         && !mutant::active("SCHED-42/remove")
 }
 
-pub(crate) fn due_action(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
-    cluster.latest_action(rsc, task, None).filter(|at| belongs_in_graph(cluster, *at))
+/// A resource's newest action for a task, if it belongs in the graph.
+pub(crate) fn scheduled_action(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
+    cluster.latest_action(rsc, task, None).filter(|idx| belongs_in_graph(cluster, *idx))
 }
 
 /// [PLAN-2] Whether a resource need not wait for the connection or the fencing of a remote node.

@@ -9,7 +9,7 @@ use super::nodes::preferred_nodes;
 
 /// The task of a member that corresponds to a task of its group or clone. A primitive has no
 /// completion events, so the action itself takes their place.
-pub(crate) fn atomic_task(task: &Task, primitive: bool) -> Task {
+pub(crate) fn member_task(task: &Task, primitive: bool) -> Task {
     match task {
         Task::Stopped if primitive => Task::Stop,
         Task::Running if primitive => Task::Start,
@@ -32,17 +32,18 @@ pub(crate) fn atomic_task(task: &Task, primitive: bool) -> Task {
     }
 }
 
-/// The number of an instance, from its id.
+/// The number at the end of an instance's or a replica's ID.
 pub(crate) fn instance_number(id: &str) -> i64 {
-    let at = id.rfind(':').or_else(|| id.rfind('-'));
-    at.map_or(0, |at| pcmk_types::number::integer(&id[at + 1..]).unwrap_or(0))
+    let idx = id.rfind(':').or_else(|| id.rfind('-'));
+    idx.map_or(0, |idx| pcmk_types::number::integer(&id[idx + 1..]).unwrap_or(0))
 }
 
-/// A resource and those that contain it, from the inside out.
+/// A resource and its ancestors, innermost first.
 pub(crate) fn lineage(cluster: &Cluster, rsc: RscIdx) -> impl Iterator<Item = RscIdx> {
     std::iter::successors(Some(rsc), move |rsc| cluster[*rsc].parent)
 }
 
+/// All resources that have no children.
 pub(crate) fn primitives(cluster: &Cluster) -> Vec<RscIdx> {
     let (mut open, mut found) = (cluster.top.clone(), Vec::new());
     while let Some(rsc) = open.pop() {
@@ -52,12 +53,12 @@ pub(crate) fn primitives(cluster: &Cluster) -> Vec<RscIdx> {
     found
 }
 
-/// The replicas of a bundle.
+/// A copy of a bundle's replicas, so that the caller can change the cluster while it iterates.
 pub(crate) fn replicas(cluster: &Cluster, bundle: RscIdx) -> Vec<Replica> {
     cluster[bundle].as_bundle().map(|bundle| bundle.replicas.clone()).unwrap_or_default()
 }
 
-/// What stands for instances: of a bundle, its containers.
+/// The instances of a clone, or the containers of a bundle.
 pub(crate) fn instances_of(cluster: &Cluster, rsc: RscIdx) -> Vec<RscIdx> {
     match cluster[rsc].as_bundle() {
         Some(bundle) => bundle.replicas.iter().map(|replica| replica.container).collect(),
@@ -70,7 +71,7 @@ pub(crate) fn has_instances(cluster: &Cluster, rsc: RscIdx) -> bool {
     cluster[rsc].kind() >= Kind::Clone
 }
 
-/// How many instances of a resource may be on a node.
+/// The maximum number of a resource's instances on one node.
 pub(crate) fn max_per_node(cluster: &Cluster, rsc: RscIdx) -> i32 {
     match &cluster[rsc].variant {
         Variant::Primitive | Variant::Group(_) => 1,
@@ -79,7 +80,7 @@ pub(crate) fn max_per_node(cluster: &Cluster, rsc: RscIdx) -> i32 {
     }
 }
 
-/// Whether a group's members run on one node.
+/// Whether a resource is a group whose members must run on the same node.
 pub(crate) fn is_colocated_group(cluster: &Cluster, rsc: RscIdx) -> bool {
     cluster[rsc].as_group().is_some_and(|group| group.colocated)
 }
@@ -89,7 +90,6 @@ pub(crate) fn is_fully_managed(cluster: &Cluster, rsc: RscIdx) -> bool {
         && cluster[rsc].children.iter().all(|child| is_fully_managed(cluster, *child))
 }
 
-/// Sorts a clone's instances by their numbers.
 pub(crate) fn sort_instances_by_number(cluster: &mut Cluster, clone: RscIdx) {
     let instances = &cluster[clone].children;
     let numbered = instances.iter().map(|rsc| (instance_number(&cluster[*rsc].id), *rsc));
@@ -98,13 +98,15 @@ pub(crate) fn sort_instances_by_number(cluster: &mut Cluster, clone: RscIdx) {
     cluster[clone].children = numbered.into_iter().map(|(_, rsc)| rsc).collect();
 }
 
-/// The entry that a node has for what an instance belongs to.
-pub(crate) fn top_entry(cluster: &Cluster, instance: RscIdx, node: NodeIdx) -> Option<&Entry> {
+/// A node's entry in the allowed nodes of an instance's clone or bundle.
+pub(crate) fn parent_entry(cluster: &Cluster, instance: RscIdx, node: NodeIdx) -> Option<&Entry> {
     let top = cluster[instance].parent.unwrap_or(instance);
     cluster[top].allowed.get(node)
 }
 
-/// The instance that another resource's instance is paired with.
+/// The instance of `rsc` that `match_rsc` is interleaved with: the one in this role on the same
+/// node. If `match_rsc` has no node, its allowed nodes are tried in order of preference. `current`
+/// selects the current nodes and roles instead of the assigned ones.
 pub(crate) fn compatible_instance(
     cluster: &Cluster,
     match_rsc: RscIdx,
@@ -135,7 +137,7 @@ pub(crate) fn instance_matches(
     node_in_role(cluster, instance, role, current) == Some(node)
 }
 
-/// The node of an instance, if the instance has this role and is not blocked.
+/// The node of an instance that has this role and is not blocked. `Role::Unknown` matches any role.
 pub(crate) fn node_in_role(
     cluster: &Cluster,
     instance: RscIdx,

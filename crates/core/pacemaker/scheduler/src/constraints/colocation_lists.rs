@@ -1,4 +1,7 @@
-//! Lists of colocations: whose they are, and in which order they count.
+//! Collects the colocations that apply to a resource, in the order in which they are applied.
+//!
+//! As in Pacemaker, "this with" colocations have the resource as their dependent, and "with this"
+//! colocations have it as their primary.
 
 use pcmk_types::score::INFINITY;
 use sched_model::{Cluster, Kind, RscFlags, RscIdx};
@@ -26,24 +29,26 @@ impl<'a> ColocationLists<'a> {
 }
 
 impl ColocationLists<'_> {
-    /// Colocations in which a resource depends on something.
+    /// The colocations that apply to `rsc` as a dependent.
     pub(crate) fn this_with(&self, rsc: RscIdx) -> Vec<ColocationIdx> {
         let mut list = Vec::new();
         self.add_this_with(rsc, rsc, &mut list);
         list
     }
 
-    /// Colocations in which something depends on a resource.
+    /// The colocations that apply to `rsc` as a primary.
     pub(crate) fn with_this(&self, rsc: RscIdx) -> Vec<ColocationIdx> {
         let mut list = Vec::new();
         self.add_with_this(rsc, rsc, &mut list);
         list
     }
 
-    fn add_this_with(&self, rsc: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
+    /// Adds the "this with" colocations that `rsc` contributes to the list of `origin`, which is
+    /// `rsc` itself, a resource inside it, or another member of its group.
+    fn add_this_with(&self, rsc: RscIdx, origin: RscIdx, list: &mut Vec<ColocationIdx>) {
         let own = self.colocations.with_dependent(rsc);
         match self.cluster[rsc].kind() {
-            Kind::Primitive if rsc != whose => {
+            Kind::Primitive if rsc != origin => {
                 for index in own.iter().filter(|index| self.colocations[**index].explicit) {
                     self.colocations.insert_this_with(self.cluster, list, *index);
                 }
@@ -51,22 +56,23 @@ impl ColocationLists<'_> {
             Kind::Primitive | Kind::Clone => {
                 self.join_this_with(list, own);
                 if let Some(parent) = self.cluster[rsc].parent {
-                    self.add_this_with(parent, whose, list);
+                    self.add_this_with(parent, origin, list);
                 }
             }
-            Kind::Group => self.group_with(rsc, whose, list),
+            Kind::Group => self.add_group_with(rsc, origin, list),
             Kind::Bundle => {
-                if self.counts_for_bundle(rsc, whose) {
+                if self.counts_for_bundle(rsc, origin) {
                     self.join_this_with(list, own);
                 }
             }
         }
     }
 
-    fn add_with_this(&self, rsc: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
+    /// Like [`Self::add_this_with`], for the "with this" colocations.
+    fn add_with_this(&self, rsc: RscIdx, origin: RscIdx, list: &mut Vec<ColocationIdx>) {
         let own = self.colocations.with_primary(rsc);
         match self.cluster[rsc].kind() {
-            Kind::Primitive if rsc != whose => {
+            Kind::Primitive if rsc != origin => {
                 for index in own.iter().filter(|index| self.colocations[**index].explicit) {
                     self.colocations.insert_with_this(self.cluster, list, *index);
                 }
@@ -74,20 +80,20 @@ impl ColocationLists<'_> {
             Kind::Primitive | Kind::Clone => {
                 self.join_with_this(list, own);
                 if let Some(parent) = self.cluster[rsc].parent {
-                    self.add_with_this(parent, whose, list);
+                    self.add_with_this(parent, origin, list);
                 }
             }
-            Kind::Group => self.with_group(rsc, whose, list),
+            Kind::Group => self.add_with_group(rsc, origin, list),
             Kind::Bundle => {
-                if self.counts_for_bundle(rsc, whose) {
+                if self.counts_for_bundle(rsc, origin) {
                     self.join_with_this(list, own);
                 }
             }
         }
     }
 
-    /// Adds colocations to a list; where it has some already, the first of the added
-    /// stands for each of them (quirk COLOCATION-1 in the specification).
+    /// Adds colocations to a list. [COLOCATION-1] If the list is not empty, upstream inserts the
+    /// first added entry once for each added entry, and so do we.
     fn join_this_with(&self, list: &mut Vec<ColocationIdx>, added: &[ColocationIdx]) {
         if list.is_empty() {
             list.extend_from_slice(added);
@@ -98,7 +104,7 @@ impl ColocationLists<'_> {
         }
     }
 
-    /// As [`Plan::join_this_with`], for the other list.
+    /// Like [`Self::join_this_with`], for the "with this" colocations.
     fn join_with_this(&self, list: &mut Vec<ColocationIdx>, added: &[ColocationIdx]) {
         if list.is_empty() {
             list.extend_from_slice(added);
@@ -109,56 +115,60 @@ impl ColocationLists<'_> {
         }
     }
 
-    /// Whether a bundle's colocations are those of a resource in it.
-    fn counts_for_bundle(&self, bundle: RscIdx, whose: RscIdx) -> bool {
-        if whose == bundle || self.cluster[whose].is(RscFlags::REPLICA_CONTAINER) {
+    /// Whether a bundle's colocations apply to `origin`. They do for its containers, and for a
+    /// promotable primitive while the instances to promote are chosen.
+    fn counts_for_bundle(&self, bundle: RscIdx, origin: RscIdx) -> bool {
+        if origin == bundle || self.cluster[origin].is(RscFlags::REPLICA_CONTAINER) {
             return true;
         }
         let Some(inner) = self.cluster.bundled_resource(bundle) else { return false };
-        if !self.cluster[inner].is(RscFlags::PROMOTABLE) || self.cluster.uber_parent(whose) != inner
+        if !self.cluster[inner].is(RscFlags::PROMOTABLE)
+            || self.cluster.uber_parent(origin) != inner
         {
             return false;
         }
-        if whose == inner {
+        if origin == inner {
             self.cluster[inner].as_clone().is_some_and(|clone| clone.promotion_constrained)
         } else {
-            !self.cluster[whose].is(RscFlags::UNASSIGNED)
+            !self.cluster[origin].is(RscFlags::UNASSIGNED)
         }
     }
 
-    /// Colocations in which a group, or a member for it, is depended on.
-    fn with_group(&self, group: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
+    /// Adds the "with this" colocations of a group. Only the group and its last member get them,
+    /// because a dependent needs the whole group.
+    fn add_with_group(&self, group: RscIdx, origin: RscIdx, list: &mut Vec<ColocationIdx>) {
         let Some(last) = self.cluster[group].children.last().copied() else { return };
-        if whose != group && whose != last {
+        if origin != group && origin != last {
             return;
         }
         self.join_with_this(list, self.colocations.with_primary(group));
         if let Some(parent) = self.cluster[group].parent {
-            self.add_with_this(parent, whose, list);
+            self.add_with_this(parent, origin, list);
         }
         if !is_colocated_group(self.cluster, group) {
             return;
         }
         let count = if self.simple_group == Some(group) { 1 } else { usize::MAX };
         for member in
-            self.cluster[group].children.iter().take(count).filter(|member| **member != whose)
+            self.cluster[group].children.iter().take(count).filter(|member| **member != origin)
         {
-            self.add_with_this(*member, whose, list);
+            self.add_with_this(*member, origin, list);
         }
     }
 
-    /// Colocations in which a group, or a member for it, depends on something.
-    fn group_with(&self, group: RscIdx, whose: RscIdx, list: &mut Vec<ColocationIdx>) {
+    /// Adds the "this with" colocations of a group, which normally apply through its first member.
+    fn add_group_with(&self, group: RscIdx, origin: RscIdx, list: &mut Vec<ColocationIdx>) {
         let Some(first) = self.cluster[group].children.first().copied() else { return };
-        if whose == group || whose == first {
+        if origin == group || origin == first {
             self.join_this_with(list, self.colocations.with_dependent(group));
             if let Some(parent) = self.cluster[group].parent {
-                self.add_this_with(parent, whose, list);
+                self.add_this_with(parent, origin, list);
             }
             if is_colocated_group(self.cluster, group) {
-                for member in self.cluster[group].children.iter().filter(|member| **member != whose)
+                for member in
+                    self.cluster[group].children.iter().filter(|member| **member != origin)
                 {
-                    self.add_this_with(*member, whose, list);
+                    self.add_this_with(*member, origin, list);
                 }
             }
             return;
@@ -166,8 +176,9 @@ impl ColocationLists<'_> {
         if self.simple_group == Some(group) || self.colocations.with_dependent(group).is_empty() {
             return;
         }
-        // A later member depends for the group where an earlier one is left alone.
-        let before = self.cluster[group].children.iter().take_while(|member| **member != whose);
+        // An unmanaged member stays where it is, so the members after it need the group's mandatory
+        // colocations themselves.
+        let before = self.cluster[group].children.iter().take_while(|member| **member != origin);
         let mut before = before;
         if before.any(|member| !self.cluster[*member].is(RscFlags::MANAGED)) {
             for index in self.colocations.with_dependent(group) {

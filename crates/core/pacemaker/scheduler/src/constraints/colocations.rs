@@ -8,39 +8,38 @@ use ha_xml::NodeId;
 use sched_model::sort::insert_sorted;
 use sched_model::{Cluster, Kind, Resource, Role, RscFlags, RscIdx};
 
-/// Resources that should, or should not, run on one node.
+/// A preference for running `dependent` on the same node as `primary`, or on another one.
 #[derive(Debug, Clone)]
 pub(crate) struct Colocation {
-    /// What is placed with the other.
     pub(crate) dependent: RscIdx,
-    /// The other.
+    /// The resource that is assigned first.
     pub(crate) primary: RscIdx,
-    /// How important that is.
+    /// Negative for an anti-colocation. `INFINITY` and `-INFINITY` make it mandatory.
     pub(crate) score: i32,
-    /// The role of the first that it is about.
+    /// `Role::Unknown` matches any role.
     pub(crate) dependent_role: Role,
-    /// The role of the other that it is about.
+    /// `Role::Unknown` matches any role.
     pub(crate) primary_role: Role,
-    /// The attribute that is alike on nodes that count as one.
+    /// The `node-attribute`. Nodes on which it has the same value count as the same location.
     pub(crate) attribute: Arc<str>,
-    /// Whether the dependent has a say in where the other runs.
+    /// Whether the dependent's preferences count for the primary even while the primary is active.
     pub(crate) influence: bool,
-    /// Whether somebody configured it.
+    /// Whether it is configured, and not implied by a group, bundle or container.
     pub(crate) explicit: bool,
-    /// The constraint that says so; nothing where it follows from what the two are.
+    /// The `rsc_colocation` element of an explicit colocation.
     pub(crate) source: Option<NodeId>,
-    /// The set in it whose members these are.
+    /// The `resource_set` element, if both resources are members of the same set.
     pub(crate) set: Option<NodeId>,
 }
 
 impl Colocation {
-    /// Whether each node counts as itself.
+    /// Whether it compares the nodes themselves, and not a custom attribute.
     pub(crate) fn is_by_node(&self) -> bool {
         &*self.attribute == "#uname"
     }
 }
 
-/// A colocation's place in their table.
+/// An index into [`Colocations`].
 pub(crate) type ColocationIdx = usize;
 
 /// All colocations, and for each resource the sorted lists of those that name it.

@@ -1,4 +1,5 @@
-//! What holds within a resource: its own tasks, its members, its instances.
+//! The orderings, colocations and bans that follow from the structure of a resource, such as "stop
+//! before start" or the order of a group's members. Pacemaker calls them internal constraints.
 
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
@@ -10,7 +11,7 @@ use sched_model::{
 };
 
 use super::colocations::Colocations;
-use super::orderings::{AddOrderings, End, Orderings};
+use super::orderings::{AddOrderings, Endpoint, Orderings};
 use crate::common::nodes::allowed_by_name;
 use crate::common::resources::{replicas, sort_instances_by_number};
 
@@ -24,8 +25,8 @@ const IMPLIES: Relation = Relation::FIRST_IMPLIES_THEN;
 
 const ORDERED: Relation = Relation::ORDERED;
 
-/// What is remembered from member to member of a group.
-struct Members {
+/// A group's settings, and the members that the iteration over it has passed.
+struct GroupProgress {
     ordered: bool,
     colocated: bool,
     promotable: bool,
@@ -41,7 +42,7 @@ pub(crate) fn add_implicit_constraints(
 ) {
     let mut implicit = ImplicitConstraints { cluster, colocations, orderings };
     for rsc in implicit.cluster.top.clone() {
-        implicit.internal_constraints(rsc);
+        implicit.add_for_resource(rsc);
     }
 }
 
@@ -52,14 +53,14 @@ struct ImplicitConstraints<'a> {
 }
 
 impl AddOrderings for ImplicitConstraints<'_> {
-    fn add_order(&mut self, first: End, then: End, how: Relation) {
-        self.orderings.add(self.cluster, first, then, how);
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+        self.orderings.add(self.cluster, first, then, relation);
     }
 }
 
 /// Primitives.
 impl ImplicitConstraints<'_> {
-    fn primitive_constraints(&mut self, rsc: RscIdx) {
+    fn add_for_primitive(&mut self, rsc: RscIdx) {
         if !self.cluster[rsc].is(RscFlags::MANAGED) {
             return;
         }
@@ -112,6 +113,8 @@ impl ImplicitConstraints<'_> {
         self.cluster.settle(rsc);
     }
 
+    /// Ties a resource to its `container`. If that is or holds a guest node, the resource may run
+    /// only on that node. Otherwise it is ordered after the container and colocated with it.
     fn relate_to_container(&mut self, rsc: RscIdx, container: RscIdx, allowed: &[NodeIdx]) {
         let remote = if self.cluster[rsc].is_remote_node {
             if !self.cluster[rsc].is(RscFlags::REMOTE_NESTING_ALLOWED) {
@@ -146,20 +149,21 @@ impl ImplicitConstraints<'_> {
         self.colocations.add_implicit(self.cluster, rsc, container, score, true);
     }
 
-    /// What is started waits for what leaves its node, where utilization counts.
+    /// With utilization, the starts on a node wait for the stops that free its capacity.
     fn order_loads(&mut self, rsc: RscIdx, allowed: &[NodeIdx]) {
-        let how = Relation::IF_ON_SAME_NODE_OR_TARGET;
+        let relation = Relation::IF_ON_SAME_NODE_OR_TARGET;
         for node in self.cluster[rsc].running_on.clone() {
             let stopped = self.load_stopped(node);
-            self.order_before(rsc, Task::Stop, stopped, how);
+            self.order_before(rsc, Task::Stop, stopped, relation);
         }
         for node in allowed.iter().copied() {
             let stopped = self.load_stopped(node);
-            self.order_action(stopped, rsc, Task::Start, how);
-            self.order_action(stopped, rsc, Task::MigrateTo, how);
+            self.order_action(stopped, rsc, Task::Start, relation);
+            self.order_action(stopped, rsc, Task::MigrateTo, relation);
         }
     }
 
+    /// The pseudo-action that follows all stops on a node.
     fn load_stopped(&mut self, node: NodeIdx) -> ActionIdx {
         let task = Task::load_stopped(&self.cluster[node].name);
         let action = self.cluster.cluster_pseudo(&task);
@@ -173,12 +177,12 @@ impl ImplicitConstraints<'_> {
 
 /// Groups.
 impl ImplicitConstraints<'_> {
-    fn group_constraints(&mut self, rsc: RscIdx) {
+    fn add_for_group(&mut self, rsc: RscIdx) {
         self.order_own(rsc, Task::Stop, Task::Stopped, BLOCKS);
         self.order_own(rsc, Task::Stopped, Task::Start, ORDERED);
         self.order_own(rsc, Task::Start, Task::Running, BLOCKS);
         let group = self.cluster[rsc].as_group().copied().unwrap_or_default();
-        let mut members = Members {
+        let mut progress = GroupProgress {
             ordered: group.ordered,
             colocated: group.colocated,
             promotable: self.cluster.top_is_promotable(rsc),
@@ -186,31 +190,31 @@ impl ImplicitConstraints<'_> {
             previous: None,
         };
         for member in self.cluster[rsc].children.clone() {
-            self.internal_constraints(member);
-            self.member_constraints(rsc, member, &members);
+            self.add_for_resource(member);
+            self.add_for_member(rsc, member, &progress);
             if !self.cluster[member].running_on.is_empty() {
-                self.order_after_gap(member, &members);
-                members.last_active = Some(member);
+                self.order_after_gap(member, &progress);
+                progress.last_active = Some(member);
             }
-            members.previous = Some(member);
+            progress.previous = Some(member);
         }
     }
 
-    fn member_constraints(&mut self, group: RscIdx, member: RscIdx, members: &Members) {
+    fn add_for_member(&mut self, group: RscIdx, member: RscIdx, progress: &GroupProgress) {
         let (mut down, mut post_down) = (GRAPHED_FIRST, GRAPHED_THEN);
-        match members.previous {
-            None if members.ordered => {
+        match progress.previous {
+            None if progress.ordered => {
                 down.set(ORDERED);
                 post_down = IMPLIES;
             }
-            Some(previous) if members.colocated => {
+            Some(previous) if progress.colocated => {
                 let critical = self.cluster[member].is(RscFlags::CRITICAL);
                 self.colocations.add_implicit(self.cluster, member, previous, INFINITY, critical);
             }
             _ => {}
         }
         let up = BLOCKS | IMPLIES | GRAPHED_THEN;
-        if members.promotable {
+        if progress.promotable {
             self.order_tasks(group, Task::Demote, member, Task::Demote, down);
             self.order_tasks(member, Task::Demote, group, Task::Demoted, post_down);
             self.order_tasks(member, Task::Promote, group, Task::Promoted, up);
@@ -220,21 +224,21 @@ impl ImplicitConstraints<'_> {
         self.order_tasks(member, Task::Stop, group, Task::Stopped, post_down);
         self.order_tasks(group, Task::Start, member, Task::Start, GRAPHED_FIRST);
         self.order_tasks(member, Task::Start, group, Task::Running, up);
-        match members.previous {
-            _ if !members.ordered => {
+        match progress.previous {
+            _ if !progress.ordered => {
                 let all = IMPLIES | BLOCKS | GRAPHED_FIRST;
                 self.order_tasks(group, Task::Start, member, Task::Start, all);
-                if members.promotable {
+                if progress.promotable {
                     self.order_tasks(group, Task::Promote, member, Task::Promote, all);
                 }
             }
             None => {
                 self.order_tasks(group, Task::Start, member, Task::Start, Relation::NONE);
-                if members.promotable {
+                if progress.promotable {
                     self.order_tasks(group, Task::Promote, member, Task::Promote, Relation::NONE);
                 }
             }
-            Some(previous) => self.order_after_previous(member, previous, members.promotable),
+            Some(previous) => self.order_after_previous(member, previous, progress.promotable),
         }
     }
 
@@ -245,8 +249,8 @@ impl ImplicitConstraints<'_> {
         if !self.cluster[member].running_on.is_empty()
             && self.cluster[previous].running_on.is_empty()
         {
-            let how = Relation::THEN_IMPLIES_FIRST | BLOCKS;
-            self.order_tasks(member, Task::Stop, previous, Task::Start, how);
+            let relation = Relation::THEN_IMPLIES_FIRST | BLOCKS;
+            self.order_tasks(member, Task::Stop, previous, Task::Start, relation);
         }
         if promotable {
             self.order_tasks(previous, Task::Promote, member, Task::Promote, IMPLIES | BLOCKS);
@@ -254,13 +258,13 @@ impl ImplicitConstraints<'_> {
         }
     }
 
-    /// A member that runs though the one before it does not is stopped before the last
-    /// that does.
-    fn order_after_gap(&mut self, member: RscIdx, members: &Members) {
-        let gap = members.previous.is_some_and(|rsc| self.cluster[rsc].running_on.is_empty());
-        if members.ordered
+    /// If the previous member is inactive, the chain of stops is broken. This orders the member's
+    /// stop before that of the nearest earlier member that is active.
+    fn order_after_gap(&mut self, member: RscIdx, progress: &GroupProgress) {
+        let gap = progress.previous.is_some_and(|rsc| self.cluster[rsc].running_on.is_empty());
+        if progress.ordered
             && gap
-            && let Some(last) = members.last_active
+            && let Some(last) = progress.last_active
         {
             self.order_tasks(member, Task::Stop, last, Task::Stop, ORDERED);
         }
@@ -269,7 +273,7 @@ impl ImplicitConstraints<'_> {
 
 /// Clones.
 impl ImplicitConstraints<'_> {
-    fn clone_constraints(&mut self, rsc: RscIdx) {
+    fn add_for_clone(&mut self, rsc: RscIdx) {
         self.order_own(rsc, Task::Stopped, Task::Start, ORDERED);
         self.order_own(rsc, Task::Start, Task::Running, BLOCKS);
         self.order_own(rsc, Task::Stop, Task::Stopped, BLOCKS);
@@ -283,14 +287,14 @@ impl ImplicitConstraints<'_> {
             sort_instances_by_number(self.cluster, rsc);
         }
         let instances = self.cluster[rsc].children.clone();
-        for (at, instance) in instances.iter().copied().enumerate() {
-            self.internal_constraints(instance);
+        for (idx, instance) in instances.iter().copied().enumerate() {
+            self.add_for_resource(instance);
             self.order_tasks(rsc, Task::Start, instance, Task::Start, BLOCKS | GRAPHED_FIRST);
             self.order_tasks(instance, Task::Start, rsc, Task::Running, GRAPHED_THEN);
             self.order_tasks(rsc, Task::Stop, instance, Task::Stop, GRAPHED_FIRST);
             self.order_tasks(instance, Task::Stop, rsc, Task::Stopped, GRAPHED_THEN);
             if ordered {
-                for later in instances[at + 1..].iter().copied() {
+                for later in instances[idx + 1..].iter().copied() {
                     self.order_tasks(instance, Task::Start, later, Task::Start, ORDERED);
                     self.order_tasks(later, Task::Stop, instance, Task::Stop, ORDERED);
                 }
@@ -301,6 +305,7 @@ impl ImplicitConstraints<'_> {
         }
     }
 
+    /// Orders the promotions and demotions of the instances with the clone's pseudo-actions.
     fn order_promotion(&mut self, clone: RscIdx, ordered: bool) {
         self.order_promotable_restart(clone);
         let mut previous: Option<RscIdx> = None;
@@ -339,16 +344,16 @@ impl ImplicitConstraints<'_> {
 
 /// Bundles.
 impl ImplicitConstraints<'_> {
-    fn bundle_constraints(&mut self, rsc: RscIdx) {
+    fn add_for_bundle(&mut self, rsc: RscIdx) {
         for replica in replicas(self.cluster, rsc) {
-            self.replica_constraints(rsc, &replica);
+            self.add_for_replica(rsc, &replica);
         }
         let Some(inner) = self.cluster.bundled_resource(rsc) else { return };
         self.order_tasks(rsc, Task::Start, inner, Task::Start, GRAPHED_FIRST);
         self.order_tasks(inner, Task::Running, rsc, Task::Running, GRAPHED_THEN);
         self.order_tasks(rsc, Task::Stop, inner, Task::Stop, GRAPHED_FIRST);
         self.order_tasks(inner, Task::Stopped, rsc, Task::Stopped, GRAPHED_THEN);
-        self.internal_constraints(inner);
+        self.add_for_resource(inner);
         if !self.cluster[inner].is(RscFlags::PROMOTABLE) {
             return;
         }
@@ -359,9 +364,9 @@ impl ImplicitConstraints<'_> {
         self.order_tasks(inner, Task::Promoted, rsc, Task::Promoted, GRAPHED_THEN);
     }
 
-    fn replica_constraints(&mut self, bundle: RscIdx, replica: &Replica) {
+    fn add_for_replica(&mut self, bundle: RscIdx, replica: &Replica) {
         let container = replica.container;
-        self.internal_constraints(container);
+        self.add_for_resource(container);
         self.order_tasks(bundle, Task::Start, container, Task::Start, BLOCKS | GRAPHED_FIRST);
         if let Some(child) = replica.child {
             self.order_tasks(bundle, Task::Stop, child, Task::Stop, GRAPHED_FIRST);
@@ -370,7 +375,7 @@ impl ImplicitConstraints<'_> {
         self.order_tasks(container, Task::Start, bundle, Task::Running, GRAPHED_THEN);
         self.order_tasks(container, Task::Stop, bundle, Task::Stopped, GRAPHED_THEN);
         if let Some(ip) = replica.ip {
-            self.internal_constraints(ip);
+            self.add_for_resource(ip);
             let guests = Relation::GUEST_ALLOWED;
             self.order_tasks(ip, Task::Start, container, Task::Start, BLOCKS | guests);
             let down = Relation::THEN_IMPLIES_FIRST | guests;
@@ -378,28 +383,29 @@ impl ImplicitConstraints<'_> {
             self.colocations.add_implicit(self.cluster, ip, container, INFINITY, true);
         }
         if let Some(remote) = replica.remote {
-            self.internal_constraints(remote);
+            self.add_for_resource(remote);
         }
     }
 }
 
 /// Unfencing.
 impl ImplicitConstraints<'_> {
+    /// Orders the unfencing of a node between the resource's stop and its start, so that a new
+    /// unfencing restarts the resource there.
     fn order_restart_and_unfencing(&mut self, rsc: RscIdx, node: NodeIdx) {
         let unfence = self.cluster.fence_op(node, Some("on"), true, None, false);
         let same_node = Relation::IF_ON_SAME_NODE;
         self.order_before(rsc, Task::Stop, unfence, ORDERED | same_node);
-        let how = Relation::FIRST_IMPLIES_SAME_NODE_THEN | same_node;
-        self.order_action(unfence, rsc, Task::Start, how);
+        let relation = Relation::FIRST_IMPLIES_SAME_NODE_THEN | same_node;
+        self.order_action(unfence, rsc, Task::Start, relation);
     }
 
-    /// Relates what a resource is made of.
-    fn internal_constraints(&mut self, rsc: RscIdx) {
+    fn add_for_resource(&mut self, rsc: RscIdx) {
         match self.cluster[rsc].kind() {
-            Kind::Primitive => self.primitive_constraints(rsc),
-            Kind::Group => self.group_constraints(rsc),
-            Kind::Clone => self.clone_constraints(rsc),
-            Kind::Bundle => self.bundle_constraints(rsc),
+            Kind::Primitive => self.add_for_primitive(rsc),
+            Kind::Group => self.add_for_group(rsc),
+            Kind::Clone => self.add_for_clone(rsc),
+            Kind::Bundle => self.add_for_bundle(rsc),
         }
     }
 }

@@ -6,18 +6,17 @@ use ha_xml::NodeId;
 use sched_model::role::Discovery;
 use sched_model::{NodeIdx, Role, RscIdx};
 
-/// Where a resource should run, or should not.
+/// The scores that a location constraint, one of its rules, or node health gives to a resource.
 #[derive(Debug, Clone)]
 pub(crate) struct Location {
-    /// The resource.
     pub(crate) rsc: RscIdx,
-    /// Nodes, with the score there.
+    /// The nodes that it applies to, each with its score.
     pub(crate) nodes: Vec<(NodeIdx, i32)>,
-    /// The role that it is about.
+    /// `Role::Unknown` matches any role.
     pub(crate) role: Role,
-    /// Whether the resource is looked for there.
+    /// The `resource-discovery` setting, which controls probes on these nodes.
     pub(crate) discovery: Discovery,
-    /// The constraint or rule that says so; nothing where it is the nodes' health.
+    /// The `rsc_location` or `rule` element. `None` for node health.
     pub(crate) source: Option<NodeId>,
 }
 

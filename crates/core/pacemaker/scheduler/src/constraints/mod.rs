@@ -14,8 +14,8 @@ pub(crate) mod unpack;
 pub(crate) use self::colocation_lists::ColocationLists;
 pub(crate) use self::colocations::{Colocation, ColocationIdx, Colocations};
 pub(crate) use self::locations::{Location, LocationIdx, Locations};
-pub(crate) use self::orderings::{AddOrderings, End, Order, Orderings};
-pub(crate) use self::tickets::{TicketLoss, TicketNeed, TicketNeeds};
+pub(crate) use self::orderings::{ActionOrdering, AddOrderings, Endpoint, Orderings};
+pub(crate) use self::tickets::{LossPolicy, TicketConstraint, TicketConstraints};
 
 /// All constraints of a cluster. Each phase borrows only the tables that it needs.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(crate) struct Constraints {
     pub(crate) locations: Locations,
     pub(crate) colocations: Colocations,
     pub(crate) orderings: Orderings,
-    pub(crate) ticket_needs: TicketNeeds,
+    pub(crate) tickets: TicketConstraints,
 }
 
 impl Constraints {
@@ -32,7 +32,7 @@ impl Constraints {
             locations: Locations::new(resource_count),
             colocations: Colocations::new(resource_count),
             orderings: Orderings::default(),
-            ticket_needs: TicketNeeds::default(),
+            tickets: TicketConstraints::default(),
         }
     }
 }

@@ -5,52 +5,52 @@
 use pcmk_types::Task;
 use sched_model::{ActionIdx, Cluster, Relation, RscFlags, RscIdx};
 
-impl End {
-    /// The end of an order that is a task of a resource.
+impl Endpoint {
     pub(crate) fn of_task(rsc: RscIdx, task: Task) -> Self {
         Self { rsc: Some(rsc), action: None, task: Some(task) }
     }
 
-    /// The end that is an action.
-    pub(crate) fn of(action: ActionIdx) -> Self {
+    pub(crate) fn of_action(action: ActionIdx) -> Self {
         Self { action: Some(action), ..Self::default() }
     }
 }
 
-/// Actions that happen in an order, which may not exist yet.
+/// An ordering between two actions, which need not exist yet.
 #[derive(Debug, Clone)]
-pub(crate) struct Order {
-    /// How they are related.
-    pub(crate) how: Relation,
-    /// The first.
-    pub(crate) first: End,
-    /// The second.
-    pub(crate) then: End,
-    /// Whether this is the reverse of a configured order, so that `first` needs `then`'s resource.
+pub(crate) struct ActionOrdering {
+    pub(crate) relation: Relation,
+    pub(crate) first: Endpoint,
+    pub(crate) then: Endpoint,
+    /// Whether this is the inverse of a mandatory order constraint. The resource of `first` then
+    /// depends on that of `then`.
     pub(crate) is_dependency: bool,
 }
 
-/// One end of an order.
+/// One side of an ordering: an existing action, or all actions of a resource for a task.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct End {
-    /// The resource.
+pub(crate) struct Endpoint {
     pub(crate) rsc: Option<RscIdx>,
-    /// The action, where it exists.
     pub(crate) action: Option<ActionIdx>,
-    /// The task, which does not recur.
+    /// A task with an interval of 0.
     pub(crate) task: Option<Task>,
 }
 
 /// All orderings, in the order in which they were added and will be resolved.
 #[derive(Debug, Default)]
 pub(crate) struct Orderings {
-    all: Vec<Order>,
+    all: Vec<ActionOrdering>,
 }
 
 impl Orderings {
     /// Orders `first` before `then`, and likewise the migrations that may replace them.
-    pub(crate) fn add(&mut self, cluster: &Cluster, first: End, then: End, how: Relation) {
-        let complete = |mut end: End| {
+    pub(crate) fn add(
+        &mut self,
+        cluster: &Cluster,
+        first: Endpoint,
+        then: Endpoint,
+        relation: Relation,
+    ) {
+        let complete = |mut end: Endpoint| {
             if let Some(action) = end.action {
                 let action = &cluster.actions[action];
                 end.rsc = end.rsc.or(action.rsc);
@@ -58,29 +58,39 @@ impl Orderings {
             }
             end
         };
-        let order =
-            Order { how, first: complete(first), then: complete(then), is_dependency: false };
+        let order = ActionOrdering {
+            relation,
+            first: complete(first),
+            then: complete(then),
+            is_dependency: false,
+        };
         self.all.push(order.clone());
         self.order_migrations(cluster, &order);
     }
 
     /// Adds the inverse direction of a symmetrical order constraint.
-    pub(super) fn add_inverse(&mut self, cluster: &Cluster, first: End, then: End, how: Relation) {
+    pub(super) fn add_inverse(
+        &mut self,
+        cluster: &Cluster,
+        first: Endpoint,
+        then: Endpoint,
+        relation: Relation,
+    ) {
         let index = self.all.len();
-        self.add(cluster, first, then, how);
-        self.all[index].is_dependency = how.has(Relation::THEN_IMPLIES_FIRST);
+        self.add(cluster, first, then, relation);
+        self.all[index].is_dependency = relation.has(Relation::THEN_IMPLIES_FIRST);
     }
 
-    pub(crate) fn as_slice(&self) -> &[Order] {
+    pub(crate) fn as_slice(&self) -> &[ActionOrdering] {
         &self.all
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Order> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &ActionOrdering> {
         self.all.iter()
     }
 
     /// Extends an ordering of starts, stops or role changes to the live migrations of the resources.
-    fn order_migrations(&mut self, cluster: &Cluster, order: &Order) {
+    fn order_migrations(&mut self, cluster: &Cluster, order: &ActionOrdering) {
         let (Some(first), Some(then)) = (order.first.rsc, order.then.rsc) else { return };
         if first == then || cluster.is_inside(first, then) || cluster.is_inside(then, first) {
             return;
@@ -98,8 +108,13 @@ impl Orderings {
             if first_migrates { ordered | Relation::IF_FIRST_UNMIGRATABLE } else { ordered };
         // An interrupted migration continues with `migrate_from`.
         let is_partial = cluster[then].partial_target.is_some();
-        let mut add = |first_task, then_task, how| {
-            self.add(cluster, End::of_task(first, first_task), End::of_task(then, then_task), how);
+        let mut add = |first_task, then_task, relation| {
+            self.add(
+                cluster,
+                Endpoint::of_task(first, first_task),
+                Endpoint::of_task(then, then_task),
+                relation,
+            );
         };
         match (first_task, then_task) {
             (Task::Start, Task::Start) => {
@@ -129,7 +144,7 @@ impl Orderings {
 /// Shorthands for the context of a phase that adds orderings.
 pub(crate) trait AddOrderings {
     /// Calls [`Orderings::add`] on the table that the context has borrowed.
-    fn add_order(&mut self, first: End, then: End, how: Relation);
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation);
 
     /// Orders a task of one resource before a task of another.
     fn order_tasks(
@@ -138,23 +153,27 @@ pub(crate) trait AddOrderings {
         first_task: Task,
         then: RscIdx,
         then_task: Task,
-        how: Relation,
+        relation: Relation,
     ) {
-        self.add_order(End::of_task(first, first_task), End::of_task(then, then_task), how);
+        self.add_order(
+            Endpoint::of_task(first, first_task),
+            Endpoint::of_task(then, then_task),
+            relation,
+        );
     }
 
     /// Orders two tasks of the same resource.
-    fn order_own(&mut self, rsc: RscIdx, first: Task, then: Task, how: Relation) {
-        self.order_tasks(rsc, first, rsc, then, how);
+    fn order_own(&mut self, rsc: RscIdx, first: Task, then: Task, relation: Relation) {
+        self.order_tasks(rsc, first, rsc, then, relation);
     }
 
     /// Orders an existing action before a task of a resource.
-    fn order_action(&mut self, first: ActionIdx, then: RscIdx, task: Task, how: Relation) {
-        self.add_order(End::of(first), End::of_task(then, task), how);
+    fn order_action(&mut self, first: ActionIdx, then: RscIdx, task: Task, relation: Relation) {
+        self.add_order(Endpoint::of_action(first), Endpoint::of_task(then, task), relation);
     }
 
     /// Orders a task of a resource before an existing action.
-    fn order_before(&mut self, first: RscIdx, task: Task, then: ActionIdx, how: Relation) {
-        self.add_order(End::of_task(first, task), End::of(then), how);
+    fn order_before(&mut self, first: RscIdx, task: Task, then: ActionIdx, relation: Relation) {
+        self.add_order(Endpoint::of_task(first, task), Endpoint::of_action(then), relation);
     }
 }

@@ -9,22 +9,22 @@ use sched_model::{Cluster, Role, RscIdx};
 
 /// The ticket constraints of each resource that has any.
 #[derive(Debug, Default)]
-pub(crate) struct TicketNeeds {
-    by_resource: BTreeMap<RscIdx, Vec<TicketNeed>>,
+pub(crate) struct TicketConstraints {
+    by_resource: BTreeMap<RscIdx, Vec<TicketConstraint>>,
 }
 
-impl TicketNeeds {
-    pub(super) fn add(&mut self, rsc: RscIdx, need: TicketNeed) {
+impl TicketConstraints {
+    pub(super) fn add(&mut self, rsc: RscIdx, need: TicketConstraint) {
         self.by_resource.entry(rsc).or_default().push(need);
     }
 
-    pub(crate) fn of(&self, rsc: RscIdx) -> &[TicketNeed] {
+    pub(crate) fn of(&self, rsc: RscIdx) -> &[TicketConstraint] {
         self.by_resource.get(&rsc).map_or(&[], Vec::as_slice)
     }
 }
 
-/// What it means that a ticket is missing.
-pub(crate) fn ticket_cause(cluster: &Cluster, need: &TicketNeed) -> Cause {
+/// The cause of a ban because a ticket is not granted or is in standby.
+pub(crate) fn ticket_cause(cluster: &Cluster, need: &TicketConstraint) -> Cause {
     let id = cluster.document.node(need.source).attr("id").unwrap_or_default();
     let ticket = &need.ticket;
     let is_granted = cluster.tickets.get(ticket).is_some_and(|ticket| ticket.granted);
@@ -37,28 +37,24 @@ pub(crate) fn ticket_cause(cluster: &Cluster, need: &TicketNeed) -> Cause {
     Cause::new("ticket", text).from(id).with_remedy(remedy)
 }
 
-/// What happens to a resource that has lost its ticket.
+/// The `loss-policy`: what happens to an active resource when its ticket is revoked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum TicketLoss {
-    /// It is stopped.
+pub(crate) enum LossPolicy {
     Stop,
-    /// It is demoted.
     Demote,
-    /// Its nodes are fenced.
+    /// The nodes on which it is active are fenced.
     Fence,
-    /// Nothing.
+    /// It stays as it is, and is no longer managed.
     Freeze,
 }
 
-/// A resource that depends on a ticket.
+/// A resource's dependency on a ticket.
 #[derive(Debug, Clone)]
-pub(crate) struct TicketNeed {
-    /// The ticket.
+pub(crate) struct TicketConstraint {
     pub(crate) ticket: Arc<str>,
-    /// The constraint that says so.
+    /// The `rsc_ticket` element.
     pub(crate) source: NodeId,
-    /// The role that needs it.
+    /// The role that needs the ticket. `Role::Unknown` matches any role.
     pub(crate) role: Role,
-    /// What its loss leads to.
-    pub(crate) loss: TicketLoss,
+    pub(crate) loss_policy: LossPolicy,
 }

@@ -10,7 +10,7 @@ use crate::common::resources::{is_colocated_group, replicas};
 use crate::constraints::{Location, LocationIdx};
 
 impl NodeCriteria<'_> {
-    /// Applies a location to a resource.
+    /// Applies a location to a resource and its children.
     pub(super) fn apply_location(&mut self, rsc: RscIdx, location: LocationIdx) {
         match self.cluster[rsc].kind() {
             Kind::Primitive => apply_own_location(self.cluster, rsc, &self.locations[location]),
@@ -24,9 +24,11 @@ impl NodeCriteria<'_> {
         let location = &self.locations[location];
         let nodes = &location.nodes;
         apply_location_nodes(self.cluster, rsc, location, nodes);
-        // Later members follow the first: what counts for them is only that there is one.
+        // The later members follow the first through their colocations, which would multiply the
+        // score. They get 0, which only allows the node.
         let colocated = is_colocated_group(self.cluster, rsc);
-        // [SCHED-45] A member that counts a guest as its host would take the next one there.
+        // [SCHED-45] A member on a guest that stands for its host would pull the next member to
+        // that host, so bans apply to all members.
         let follows_host = |member: &RscIdx| {
             self.cluster[*member].meta("container-attribute-target") == Some("host")
         };
@@ -35,8 +37,8 @@ impl NodeCriteria<'_> {
             && self.cluster[rsc].children.iter().any(follows_host);
         let later_score = |score| if keeps_bans && score == -INFINITY { score } else { 0 };
         let neutral: Vec<_> = nodes.iter().map(|(node, it)| (*node, later_score(*it))).collect();
-        for (at, member) in self.cluster[rsc].children.clone().into_iter().enumerate() {
-            let nodes = if colocated && at > 0 { &neutral } else { nodes };
+        for (idx, member) in self.cluster[rsc].children.clone().into_iter().enumerate() {
+            let nodes = if colocated && idx > 0 { &neutral } else { nodes };
             apply_location_nodes(self.cluster, member, location, nodes);
         }
     }
@@ -66,7 +68,7 @@ impl NodeCriteria<'_> {
     }
 }
 
-/// Applies a location with other scores.
+/// Applies a location with the scores in `nodes`, unless it is meant for another role.
 fn apply_location_nodes(
     cluster: &mut Cluster,
     rsc: RscIdx,

@@ -1,4 +1,5 @@
-//! What counts before anything is placed: locks, locations, stickiness, failures.
+//! Scores the allowed nodes of each resource by the criteria that do not depend on assignments:
+//! shutdown locks, locations, stickiness, fail counts and exclusive discovery.
 
 pub(crate) mod location;
 mod shutdown_lock;
@@ -19,7 +20,7 @@ use crate::detail_log::log_fail_count;
 ///
 /// `locations` changes only in that the primitive in a bundle inherits the bundle's role locations.
 pub(crate) fn apply_node_criteria(cluster: &mut Cluster, locations: &mut Locations) {
-    NodeCriteria { cluster, locations }.apply_criteria();
+    NodeCriteria { cluster, locations }.apply_all();
 }
 
 struct NodeCriteria<'a> {
@@ -28,8 +29,7 @@ struct NodeCriteria<'a> {
 }
 
 impl NodeCriteria<'_> {
-    /// Applies all that is known beforehand.
-    fn apply_criteria(&mut self) {
+    fn apply_all(&mut self) {
         if self.cluster.options.shutdown_lock {
             for rsc in self.cluster.top.clone() {
                 lock_for_shutdown(self.cluster, rsc);
@@ -52,6 +52,8 @@ impl NodeCriteria<'_> {
         }
     }
 
+    /// Adds `resource-stickiness` to the node of each managed primitive that is active on exactly
+    /// one.
     fn apply_stickiness(&mut self, rsc: RscIdx) {
         if !self.cluster[rsc].children.is_empty() {
             for child in self.cluster[rsc].children.clone() {
@@ -72,6 +74,8 @@ impl NodeCriteria<'_> {
         self.cluster.add_score(rsc, node, stickiness);
     }
 
+    /// Bans a resource from a node where it has reached its threshold, unless its failures are
+    /// being cleared.
     fn ban_after_failures(&mut self, rsc: RscIdx, node: NodeIdx) {
         if !self.cluster[rsc].children.is_empty() {
             for child in self.cluster[rsc].children.clone() {
@@ -87,6 +91,7 @@ impl NodeCriteria<'_> {
         }
     }
 
+    /// A resource with `resource-discovery=exclusive` on some nodes is banned from all others.
     fn apply_exclusive_discovery(&mut self, rsc: RscIdx, node: NodeIdx) {
         let top = self.cluster.uber_parent(rsc);
         if !self.cluster[rsc].exclusive_discovery && !self.cluster[top].exclusive_discovery {
@@ -108,7 +113,8 @@ impl NodeCriteria<'_> {
     }
 }
 
-/// What has failed too often on a node, if it has.
+/// If `rsc` has reached its `migration-threshold` on a node, logs that and returns the resource to
+/// ban. For an anonymous instance, that is the whole clone.
 pub(crate) fn threshold_reached(
     cluster: &mut Cluster,
     rsc: RscIdx,

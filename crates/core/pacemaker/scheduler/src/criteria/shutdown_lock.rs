@@ -7,7 +7,7 @@ use sched_model::{Cluster, Kind, RscFlags, RscIdx};
 use crate::causes;
 use crate::detail_log::log_shutdown_lock;
 
-/// Locks what a node that is shut down has been running to it.
+/// Applies shutdown locks to a primitive or group. Clones and bundles are never locked.
 pub(super) fn lock_for_shutdown(cluster: &mut Cluster, rsc: RscIdx) {
     match cluster[rsc].kind() {
         Kind::Primitive => lock_primitive(cluster, rsc),
@@ -22,13 +22,15 @@ fn lock_group(cluster: &mut Cluster, rsc: RscIdx) {
     }
 }
 
+/// Creates, keeps or releases a primitive's lock. A locked primitive is banned from all other
+/// nodes.
 fn lock_primitive(cluster: &mut Cluster, rsc: RscIdx) {
     if cluster[rsc].is(RscFlags::FENCE_DEVICE) || cluster[rsc].is_remote_node {
         return;
     }
     if let Some(lock) = cluster[rsc].lock_node {
         if !cluster[rsc].running_on.is_empty() {
-            // It was started elsewhere: the lock is over.
+            // The resource is active again, so the lock is released.
             cluster.clear_history(rsc, lock);
             cluster[rsc].lock_node = None;
             cluster[rsc].lock_time = 0;
@@ -50,7 +52,7 @@ fn lock_primitive(cluster: &mut Cluster, rsc: RscIdx) {
     }
     for node in cluster.node_order.clone() {
         if node != lock {
-            cluster.because(|cluster| causes::lock(cluster, rsc, lock));
+            cluster.because(|cluster| causes::shutdown_lock(cluster, rsc, lock));
             cluster.add_score(rsc, node, -INFINITY);
         }
     }

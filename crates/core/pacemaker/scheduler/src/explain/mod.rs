@@ -1,9 +1,9 @@
-//! Why a plan is as it is: scores with what they come from, what rules nodes out, what
-//! actions wait for, what fences nodes.
+//! Explains a plan: where each score comes from, what rules nodes out, what actions wait for, and
+//! why nodes are fenced.
 //!
-//! All of it is taken from the ledger that was kept while the plan was made
-//! ([`sched_model::reasons`]) and from the plan itself; nothing is worked out again.
-//! `summary` words it for administrators.
+//! The facts come from the plan and from the ledger that was kept while it was computed
+//! ([`sched_model::reasons`]). Nothing is calculated again. `summary` turns them into text for
+//! administrators.
 
 mod obstacles;
 mod restart;
@@ -21,91 +21,81 @@ use crate::plan::Plan;
 
 pub use self::summary::{NO_ACTION, Summary};
 
-/// Why a plan is as it is.
+/// The reasons for all decisions of a plan.
 #[derive(Debug, Clone)]
 pub struct Explanation {
-    /// Resources, those inside of others behind them.
+    /// All resources, each followed by its children.
     pub resources: Vec<ResourceReport>,
-    /// Nodes that are fenced or unfenced.
+    /// The nodes that will be fenced or unfenced.
     pub fencing: Vec<FenceReport>,
 }
 
-/// A resource.
+/// The decisions about one resource, with their reasons.
 #[derive(Debug, Clone)]
 pub struct ResourceReport {
-    /// The resource.
     pub rsc: RscIdx,
-    /// Its id.
     pub id: Arc<str>,
-    /// Its role now.
     pub role: Role,
-    /// Its role by plan.
     pub next_role: Role,
-    /// Where it is.
+    /// The nodes on which it is active.
     pub from: Vec<Arc<str>>,
-    /// Where it will be.
+    /// The assigned node.
     pub to: Option<Arc<str>>,
-    /// It is not active now, and will not be.
+    /// It is an inactive primitive that was not assigned to a node.
     pub stays_stopped: bool,
-    /// It is to run and cannot be started: it is stopped, or stays so.
+    /// It was assigned to a node, but its start is unrunnable.
     pub cannot_start: bool,
-    /// The phase that told its scores last.
+    /// The upstream function under whose name its scores were last reported.
     pub phase: Option<&'static str>,
-    /// Nodes, by name.
+    /// Its allowed nodes, sorted by name.
     pub nodes: Vec<NodeReport>,
-    /// What else keeps it from running.
+    /// The causes that keep it off all nodes without changing its scores.
     pub refusals: Vec<Arc<Cause>>,
-    /// What is done with it.
+    /// Its required actions, and a start that cannot run.
     pub actions: Vec<ActionReport>,
 }
 
-/// A resource on a node.
+/// The score of a resource on one node.
 #[derive(Debug, Clone)]
 pub struct NodeReport {
-    /// The node's index.
     pub index: NodeIdx,
-    /// The node.
     pub node: Arc<str>,
-    /// The score that was told last.
+    /// The score as it was last reported.
     pub score: i32,
-    /// What adds up to that.
+    /// The contributions that add up to `score`.
     pub steps: Vec<Step>,
-    /// What came after it was told.
+    /// The changes after that report.
     pub later: Vec<Step>,
-    /// What of all that rules the node out.
+    /// The causes that rule the node out. Empty if the resource could run there.
     pub ruled_out: Vec<Arc<Cause>>,
-    /// The resource will be there.
+    /// The resource is assigned to this node.
     pub chosen: bool,
 }
 
-/// An action.
 #[derive(Debug, Clone)]
 pub struct ActionReport {
-    /// What is done, and where.
+    /// The task, resource and node, as in "start of web on n1".
     pub name: String,
-    /// Why.
     pub reason: Option<String>,
-    /// What must be done before.
+    /// The names of its inputs in the graph.
     pub waits_for: Vec<String>,
-    /// What keeps it from being done; empty where it is done.
+    /// Why it cannot run. Empty if it can.
     pub blocked: Vec<Arc<Cause>>,
 }
 
-/// A node that is fenced.
+/// The fencing or unfencing of a node.
 #[derive(Debug, Clone)]
 pub struct FenceReport {
-    /// What is done.
+    /// The fencing action, such as `reboot`, `off` or `on`.
     pub task: String,
-    /// The node.
     pub node: Arc<str>,
-    /// The reason that is told.
+    /// The reason that the transition summary shows.
     pub reason: Option<String>,
-    /// What asked for it.
     pub causes: Vec<Arc<Cause>>,
 }
 
 impl Plan {
-    /// Why the plan is as it is; nothing where no reasons were kept.
+    /// Explains all resources and all fencing. `None` if no reasons were kept.
     pub fn explanation(&self) -> Option<Explanation> {
         let ledger = self.cluster().reasons.as_deref()?;
         let mut resources = Vec::new();
@@ -132,7 +122,7 @@ impl Plan {
 
     /// The node on which a primitive is active once the transition has succeeded.
     pub fn final_node(&self, rsc: RscIdx) -> Option<NodeIdx> {
-        let runs = self[rsc].next_role > Role::Stopped && self.impossible_start(rsc).is_none();
+        let runs = self[rsc].next_role > Role::Stopped && self.unrunnable_start(rsc).is_none();
         self[rsc].assigned_node().filter(|_| runs)
     }
 
@@ -153,11 +143,11 @@ impl Plan {
         let is_primitive = resource.children.is_empty();
         let nodes: Vec<NodeReport> = nodes.collect();
         let mut refusals = Vec::new();
-        // What holds for an instance holds for what is in it.
-        let mut at = Some(rsc);
-        while let Some(rsc) = at {
+        // A refusal of an instance also applies to its members.
+        let mut idx = Some(rsc);
+        while let Some(rsc) = idx {
             refusals.extend(ledger.refusals.get(&rsc).into_iter().flatten().cloned());
-            at = self[rsc].parent;
+            idx = self[rsc].parent;
         }
         if nodes.is_empty() && is_primitive {
             refusals.push(Arc::new(self.nowhere_allowed(rsc)));
@@ -170,7 +160,7 @@ impl Plan {
             from: resource.running_on.iter().map(|node| name(*node)).collect(),
             to: to.map(name),
             stays_stopped: is_primitive && to.is_none() && resource.running_on.is_empty(),
-            cannot_start: self.impossible_start(rsc).is_some(),
+            cannot_start: self.unrunnable_start(rsc).is_some(),
             phase: statement.map(|statement| statement.phase),
             nodes,
             refusals,
@@ -178,7 +168,7 @@ impl Plan {
         }
     }
 
-    /// Nothing lets a resource run on any node.
+    /// The cause for a resource that has no allowed nodes in an opt-in cluster.
     fn nowhere_allowed(&self, rsc: RscIdx) -> Cause {
         let option = causes::option(self, "symmetric-cluster");
         let text = format!("no location constraint allows a node, and {}", option.text);
@@ -192,11 +182,12 @@ impl Plan {
         let entry = self[rsc].allowed.get(node)?;
         let all = ledger.account(rsc).map_or(&[][..], |account| &account.steps);
         let statement = ledger.statements.iter().rev().find(|statement| statement.rsc == rsc);
-        let told = statement.map_or(all, |statement| &statement.steps);
+        let reported = statement.map_or(all, |statement| &statement.steps);
         let of_node = |steps: &[Step]| -> Vec<Step> {
             steps.iter().filter(|step| step.node == node).cloned().collect()
         };
-        let (steps, later) = (of_node(told), of_node(all.get(told.len()..).unwrap_or_default()));
+        let (steps, later) =
+            (of_node(reported), of_node(all.get(reported.len()..).unwrap_or_default()));
         let score = statement.and_then(|statement| {
             statement.scores.iter().find(|(known, _)| *known == node).map(|(_, score)| *score)
         });
@@ -223,32 +214,33 @@ impl Plan {
 
     fn explain_actions(&self, rsc: RscIdx) -> Vec<ActionReport> {
         let actions = self[rsc].actions.iter().copied();
-        // The start of what does not run is no part of the plan where it is impossible.
-        let impossible = self.impossible_start(rsc);
-        let needed = actions
-            .filter(|at| !self.actions[*at].is(ActionFlags::OPTIONAL) || Some(*at) == impossible);
-        needed.map(|at| self.explain_action(at)).collect()
+        // An inactive resource's unrunnable start stays optional, but it must be explained too.
+        let impossible = self.unrunnable_start(rsc);
+        let needed = actions.filter(|idx| {
+            !self.actions[*idx].is(ActionFlags::OPTIONAL) || Some(*idx) == impossible
+        });
+        needed.map(|idx| self.explain_action(idx)).collect()
     }
 
-    /// The start of a resource that is to run, where that cannot be done.
-    fn impossible_start(&self, rsc: RscIdx) -> Option<ActionIdx> {
+    /// The unrunnable start of a primitive that is assigned to a node and should run.
+    fn unrunnable_start(&self, rsc: RscIdx) -> Option<ActionIdx> {
         let resource = &self[rsc];
         let to = resource.assigned_node()?;
         let wanted = resource.next_role > Role::Stopped && resource.is(RscFlags::MANAGED);
         if !wanted || !resource.children.is_empty() {
             return None;
         }
-        resource.actions.iter().copied().find(|at| {
-            let action = &self.actions[*at];
+        resource.actions.iter().copied().find(|idx| {
+            let action = &self.actions[*idx];
             let needed = !action.is(ActionFlags::OPTIONAL) || resource.running_on.is_empty();
             let is_start = action.task == Task::Start && action.node == Some(to);
             is_start && needed && !action.is(ActionFlags::RUNNABLE)
         })
     }
 
-    fn explain_action(&self, at: ActionIdx) -> ActionReport {
-        let action = &self.actions[at];
-        let done = action.is(ActionFlags::RUNNABLE) || action.is(ActionFlags::PSEUDO);
+    fn explain_action(&self, idx: ActionIdx) -> ActionReport {
+        let action = &self.actions[idx];
+        let can_run = action.is(ActionFlags::RUNNABLE) || action.is(ActionFlags::PSEUDO);
         let before = action.before.iter().filter(|related| related.in_graph);
         let mut waits_for: Vec<String> = Vec::new();
         for related in before {
@@ -257,14 +249,14 @@ impl Plan {
                 waits_for.push(name);
             }
         }
-        let blocked = if done { Vec::new() } else { self.blocked_by(at) };
+        let blocked = if can_run { Vec::new() } else { self.blocked_by(idx) };
         let reason = action.reason.clone();
-        ActionReport { name: self.action_name(at), reason, waits_for, blocked }
+        ActionReport { name: self.action_name(idx), reason, waits_for, blocked }
     }
 
     /// Names an action, as in "start of web on n1".
-    pub fn action_name(&self, at: ActionIdx) -> String {
-        let action = &self.actions[at];
+    pub fn action_name(&self, idx: ActionIdx) -> String {
+        let action = &self.actions[idx];
         let node = action.node.map(|node| &*self[node].name);
         let on = node.map_or(String::new(), |node| format!(" on {node}"));
         match action.rsc {
@@ -279,17 +271,16 @@ impl Plan {
         }
     }
 
-    /// What keeps an action from being done: what it needs and cannot have, up to what is
-    /// itself the cause.
-    fn blocked_by(&self, at: ActionIdx) -> Vec<Arc<Cause>> {
+    /// Follows the unrunnable inputs of an action back to the actions that are the root causes.
+    fn blocked_by(&self, idx: ActionIdx) -> Vec<Arc<Cause>> {
         let mut causes = Vec::new();
         let mut seen = BTreeSet::new();
-        let mut next = vec![at];
-        while let Some(at) = next.pop() {
-            if !seen.insert(at) {
+        let mut next = vec![idx];
+        while let Some(idx) = next.pop() {
+            if !seen.insert(idx) {
                 continue;
             }
-            let action = &self.actions[at];
+            let action = &self.actions[idx];
             let needs = action.before.iter().filter(|related| {
                 let first = &self.actions[related.action];
                 let makes_impossible = Relation::UNRUNNABLE_FIRST_BLOCKS
@@ -302,19 +293,19 @@ impl Plan {
             let before = next.len();
             next.extend(needs.map(|related| related.action));
             if next.len() == before {
-                causes.push(Arc::new(self.blocked_itself(at)));
+                causes.push(Arc::new(self.root_cause(idx)));
             }
         }
         causes
     }
 
-    /// What is wrong with an action that waits for nothing that is impossible.
-    fn blocked_itself(&self, at: ActionIdx) -> Cause {
-        let action = &self.actions[at];
-        if let Some((cause, rsc)) = self.hold_cause(at).zip(action.rsc) {
+    /// Why an action is unrunnable although none of its inputs is.
+    fn root_cause(&self, idx: ActionIdx) -> Cause {
+        let action = &self.actions[idx];
+        if let Some((cause, rsc)) = self.hold_cause(idx).zip(action.rsc) {
             return cause.of(self, rsc);
         }
-        let name = self.action_name(at);
+        let name = self.action_name(idx);
         let why = action.reason.as_deref();
         let unusable = action.node.filter(|node| !self.is_available(*node));
         let text = match (why, unusable) {
@@ -345,8 +336,8 @@ impl Plan {
 
     fn explain_fencing(&self, ledger: &Ledger) -> Vec<FenceReport> {
         let mut fencing = Vec::new();
-        for at in self.actions.latest_first() {
-            let action = &self.actions[at];
+        for idx in self.actions.latest_first() {
+            let action = &self.actions[idx];
             if action.task != Task::Stonith || action.is(ActionFlags::OPTIONAL) {
                 continue;
             }
@@ -354,7 +345,7 @@ impl Plan {
             let task = action.meta("stonith_action").unwrap_or("(null)").to_owned();
             let mut causes = ledger.fencing.get(&node).cloned().unwrap_or_default();
             if causes.is_empty() {
-                causes.push(Arc::new(self.fenced_itself(node, at)));
+                causes.push(Arc::new(self.default_fencing_cause(node, idx)));
             }
             let reason = action.reason.clone();
             fencing.push(FenceReport { task, node: Arc::clone(&self[node].name), reason, causes });
@@ -362,10 +353,10 @@ impl Plan {
         fencing
     }
 
-    /// A node that nobody asked to be fenced: it is unclean from the beginning, or a device
-    /// must unfence it, or a guest's container is restarted.
-    fn fenced_itself(&self, node: NodeIdx, at: ActionIdx) -> Cause {
-        let why = self.actions[at].reason.as_deref();
+    /// The cause of a fencing for which the ledger has none: the node was unclean from the start, a
+    /// device must unfence it, or a guest's container is restarted.
+    fn default_fencing_cause(&self, node: NodeIdx, idx: ActionIdx) -> Cause {
+        let why = self.actions[idx].reason.as_deref();
         let is_unseen = self[node].unseen && !self[node].is_remote();
         let text = match why {
             Some("node is unclean") if is_unseen => {

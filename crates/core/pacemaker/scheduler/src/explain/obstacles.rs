@@ -13,12 +13,12 @@ use crate::causes;
 use crate::constraints::Colocation;
 use crate::plan::Plan;
 
-/// The kind of a cause that only says that a resource follows another one to its node.
+/// The kind of a cause that only states that a resource follows another one to its node.
 pub(super) const FOLLOWS: &str = "follows";
 
 /// Why a resource cannot use some nodes.
 #[derive(Default)]
-pub(super) struct Exclusions {
+pub(super) struct ExclusionCauses {
     /// A small set of causes that rules out all of the nodes.
     pub(super) main: Vec<Cause>,
     /// Further causes, which would remain if the main ones were removed.
@@ -37,7 +37,7 @@ struct Obstacle<'a> {
 
 impl Plan {
     /// Why a resource cannot use those of `nodes` that are ruled out.
-    pub(super) fn exclusions(&self, rsc: RscIdx, nodes: &[&NodeReport]) -> Exclusions {
+    pub(super) fn exclusion_causes(&self, rsc: RscIdx, nodes: &[&NodeReport]) -> ExclusionCauses {
         let mut found = self.obstacles(nodes);
         let recorded = found.iter().map(|obstacle| obstacle.cause.text.clone()).collect();
         let mut open: Vec<&NodeReport> = nodes.to_vec();
@@ -49,11 +49,11 @@ impl Plan {
                 let open = open.iter().filter(|node| self.is_available(node.index));
                 open.filter(|node| obstacle.nodes.contains(&node.index)).count()
             };
-            let best = (0..found.len()).rev().max_by_key(|at| reach(&found[*at]));
-            let Some(best) = best.filter(|at| reach(&found[*at]) > 0) else { break };
+            let best = (0..found.len()).rev().max_by_key(|idx| reach(&found[*idx]));
+            let Some(best) = best.filter(|idx| reach(&found[*idx]) > 0) else { break };
             let obstacle = found.remove(best);
             open.retain(|node| !obstacle.nodes.contains(&node.index));
-            main.push(self.worded(rsc, &obstacle));
+            main.push(self.describe_obstacle(rsc, &obstacle));
         }
         for node in open {
             let cause = if self.is_available(node.index) {
@@ -72,8 +72,8 @@ impl Plan {
             obstacle.cause.colocation.is_none()
                 || obstacle.nodes.iter().any(|node| self.is_available(*node))
         });
-        let others = found.iter().map(|obstacle| self.worded(rsc, obstacle)).collect();
-        Exclusions { main, others, recorded }
+        let others = found.iter().map(|obstacle| self.describe_obstacle(rsc, obstacle)).collect();
+        ExclusionCauses { main, others, recorded }
     }
 
     /// The negative scores on nodes that are ruled out, grouped by cause.
@@ -94,8 +94,8 @@ impl Plan {
                     continue;
                 }
                 match found.iter().position(|known| known.cause.text == cause.text) {
-                    Some(at) if found[at].nodes.contains(&node.index) => {}
-                    Some(at) => found[at].nodes.push(node.index),
+                    Some(idx) if found[idx].nodes.contains(&node.index) => {}
+                    Some(idx) => found[idx].nodes.push(node.index),
                     None => found.push(Obstacle { cause, nodes: vec![node.index], is_ban }),
                 }
             }
@@ -104,10 +104,11 @@ impl Plan {
     }
 
     /// The cause of an obstacle, with its text completed to a clause.
-    fn worded(&self, rsc: RscIdx, obstacle: &Obstacle<'_>) -> Cause {
+    fn describe_obstacle(&self, rsc: RscIdx, obstacle: &Obstacle<'_>) -> Cause {
         let (cause, nodes) = (obstacle.cause, self.node_list(&obstacle.nodes));
         if let Some(index) = cause.colocation {
-            let worded = self.worded_colocation(rsc, &self.constraints.colocations[index], &nodes);
+            let worded =
+                self.describe_colocation(rsc, &self.constraints.colocations[index], &nodes);
             return Cause { origins: cause.origins.clone(), ..worded };
         }
         let text = &cause.text;
@@ -124,7 +125,7 @@ impl Plan {
         Cause { text, ..cause.clone() }
     }
 
-    fn worded_colocation(&self, rsc: RscIdx, colocation: &Colocation, nodes: &str) -> Cause {
+    fn describe_colocation(&self, rsc: RscIdx, colocation: &Colocation, nodes: &str) -> Cause {
         let (dependent, primary) = (colocation.dependent, colocation.primary);
         let id = colocation.source.and_then(|source| self.document.node(source).attr("id"));
         let group = self[dependent].parent.filter(|parent| self[*parent].as_group().is_some());
@@ -159,43 +160,43 @@ impl Plan {
             let text = format!("it {must} {with}, which rules out {nodes}");
             return Cause::new(FOLLOWS, text)
                 .depending_on(Some(primary))
-                .with_remedy(ask_about(&self[primary].def.id));
+                .with_remedy(explain_remedy(&self[primary].def.id));
         };
         cause(format!("it {must} {with}, {lack}"))
             .depending_on(Some(primary))
-            .with_remedy(ask_about(&self[primary].def.id))
+            .with_remedy(explain_remedy(&self[primary].def.id))
     }
 
-    /// The nodes on which all of a resource is placed. A group counts by its last member, as it
-    /// does for a mandatory colocation.
+    /// The assigned nodes of a resource. A group counts by its last member, as it does for a
+    /// mandatory colocation.
     fn locations_after(&self, rsc: RscIdx) -> Vec<NodeIdx> {
         let last = self[rsc].children.last().filter(|_| self[rsc].as_group().is_some());
         self.cluster().locations(last.copied().unwrap_or(rsc), Whence::Assigned)
     }
 
     /// Why an action of a resource cannot run.
-    pub(super) fn blocker(&self, rsc: RscIdx, at: ActionIdx) -> Cause {
-        let reason = self.actions[at].reason.as_deref();
+    pub(super) fn blocker(&self, rsc: RscIdx, idx: ActionIdx) -> Cause {
+        let reason = self.actions[idx].reason.as_deref();
         if matches!(reason, Some("no quorum" | "quorum freeze")) {
             return causes::no_quorum();
         }
-        if let Some(cause) = self.hold_cause(at).or_else(|| self.unrunnable_input(rsc, at)) {
+        if let Some(cause) = self.hold_cause(idx).or_else(|| self.unrunnable_input(rsc, idx)) {
             return cause;
         }
         if let Some(other) = reason.and_then(|reason| reason.strip_prefix("colocation with ")) {
             let text = format!("it must run with {other}, which cannot be started or promoted");
             return Cause::new("colocation", text)
                 .depending_on(self.find(other))
-                .with_remedy(ask_about(other));
+                .with_remedy(explain_remedy(other));
         }
-        self.blocked_by(at).first().map_or_else(Cause::default, |cause| Cause::clone(cause))
+        self.blocked_by(idx).first().map_or_else(Cause::default, |cause| Cause::clone(cause))
     }
 
     /// The nearest action of another resource, or the fencing, that an action needs and that
     /// cannot run. The search passes through the actions of the resource's group or clone.
-    fn unrunnable_input(&self, rsc: RscIdx, at: ActionIdx) -> Option<Cause> {
-        let mut seen = BTreeSet::from([at]);
-        let mut next = vec![at];
+    fn unrunnable_input(&self, rsc: RscIdx, idx: ActionIdx) -> Option<Cause> {
+        let mut seen = BTreeSet::from([idx]);
+        let mut next = vec![idx];
         while let Some(then) = next.pop() {
             for related in &self.actions[then].before {
                 let first = &self.actions[related.action];
@@ -213,7 +214,7 @@ impl Plan {
                     continue;
                 };
                 let text = format!("it is ordered after {name}, which is not possible");
-                let remedy = first.rsc.map(|other| ask_about(&self[other].def.id));
+                let remedy = first.rsc.map(|other| explain_remedy(&self[other].def.id));
                 return Some(Cause { remedy, depends_on: first.rsc, ..Cause::new("order", text) });
             }
         }
@@ -235,18 +236,18 @@ impl Plan {
             }
         }
         let first = waiter.get(&start).copied();
-        let cycle = std::iter::successors(first, |at| waiter.get(at).copied());
-        let mut cycle = cycle.take_while(|at| *at != start);
-        let (at, other) = cycle.find_map(|at| Some((at, self.foreign_action(rsc, at)?)))?;
+        let cycle = std::iter::successors(first, |idx| waiter.get(idx).copied());
+        let mut cycle = cycle.take_while(|idx| *idx != start);
+        let (idx, other) = cycle.find_map(|idx| Some((idx, self.foreign_action(rsc, idx)?)))?;
         let text = format!("its start and {other} wait for each other in an ordering loop");
         let remedy = "Remove or reverse an order constraint in the loop.";
-        Some(Cause::new("order", text).depending_on(self.actions[at].rsc).with_remedy(remedy))
+        Some(Cause::new("order", text).depending_on(self.actions[idx].rsc).with_remedy(remedy))
     }
 
     /// Names a fencing, or an action that changes the state of a resource other than `rsc` and
     /// those that contain it. Probes and internal events have no name.
-    pub(super) fn foreign_action(&self, rsc: RscIdx, at: ActionIdx) -> Option<String> {
-        let action = &self.actions[at];
+    pub(super) fn foreign_action(&self, rsc: RscIdx, idx: ActionIdx) -> Option<String> {
+        let action = &self.actions[idx];
         let Some(other) = action.rsc else {
             let node = action.node.filter(|_| action.task == Task::Stonith)?;
             let un = if action.meta("stonith_action") == Some("on") { "un" } else { "" };
@@ -258,14 +259,14 @@ impl Plan {
         Some(format!("the {} of {}", task_noun(&action.task)?, self[other].id))
     }
 
-    /// "n1, n2 and n3"
+    /// Joins the names of nodes, as in "n1, n2 and n3".
     pub(super) fn node_list(&self, nodes: &[NodeIdx]) -> String {
         let names: Vec<String> = nodes.iter().map(|node| self[*node].name.to_string()).collect();
-        list(&names)
+        join_with_and(&names)
     }
 }
 
-/// Whether a cause says that nodes already have as many instances of a clone as they may.
+/// Whether the cause is that nodes already have the maximum number of a clone's instances.
 pub(super) fn is_instance_limit(cause: &Cause) -> bool {
     cause.kind == "instances" && cause.takes_nodes
 }
@@ -282,8 +283,8 @@ pub(super) fn task_noun(task: &Task) -> Option<&'static str> {
     }
 }
 
-/// "a, b and c"
-pub(super) fn list(items: &[String]) -> String {
+/// Joins items, as in "a, b and c".
+pub(super) fn join_with_and(items: &[String]) -> String {
     match items {
         [] => String::new(),
         [only] => only.clone(),
@@ -291,6 +292,6 @@ pub(super) fn list(items: &[String]) -> String {
     }
 }
 
-fn ask_about(id: &str) -> String {
+fn explain_remedy(id: &str) -> String {
     format!("To see why, run `crm_resource --why --explain -r {id}`.")
 }

@@ -16,7 +16,7 @@ impl Plan {
         stop: ActionIdx,
         start: ActionIdx,
     ) -> Cause {
-        let stated = || [start, stop].iter().find_map(|at| self.actions[*at].reason.as_deref());
+        let stated = || [start, stop].iter().find_map(|idx| self.actions[*idx].reason.as_deref());
         let found = stated().map(|reason| self.stated_cause(on, reason));
         let found =
             found.or_else(|| self.failed_content(rsc)).or_else(|| self.unfinished_start(rsc, on));
@@ -80,7 +80,7 @@ impl Plan {
         self[rsc].is(RscFlags::START_PENDING).then_some(cause)
     }
 
-    /// Words the reason of an action, such as "required db start".
+    /// Turns the reason of an action, such as "required db start", into a cause.
     fn stated_cause(&self, on: NodeIdx, reason: &str) -> Cause {
         let mut words = reason.split(' ');
         let (first, id, noun) =

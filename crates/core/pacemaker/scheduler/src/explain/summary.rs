@@ -1,4 +1,4 @@
-//! Words an explanation for administrators: the answer, the details, and the next step.
+//! Writes an explanation for administrators: the answer, the details, and the next step.
 
 use pcmk_types::Task;
 use pcmk_types::score::readable_score;
@@ -6,7 +6,7 @@ use sched_model::reasons::{Cause, Origin};
 use sched_model::role::NoQuorum;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Role, RscFlags, RscIdx};
 
-use super::obstacles::{Exclusions, FOLLOWS, is_instance_limit, list, task_noun};
+use super::obstacles::{ExclusionCauses, FOLLOWS, is_instance_limit, join_with_and, task_noun};
 use super::restart::changed;
 use super::{FenceReport, NodeReport, ResourceReport};
 use crate::causes;
@@ -15,7 +15,7 @@ use crate::common::resources::lineage;
 use crate::plan::Plan;
 
 /// The number of causes that fit into the first sentence. The rest become details.
-const MOST_CAUSES: usize = 3;
+const MAX_CAUSES: usize = 3;
 
 /// The kind of a cause that compares the scores of nodes.
 const PLACEMENT: &str = "placement";
@@ -26,7 +26,7 @@ pub const NO_ACTION: &str = "No action is needed.";
 /// The explanation of one resource or one fencing, in the order in which it is printed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
-    /// One sentence that says what happens and why.
+    /// One sentence that states what happens and why.
     pub answer: String,
     /// Further causes, scores and dependencies. None repeats a cause of the answer.
     pub details: Vec<String>,
@@ -40,15 +40,15 @@ pub struct Summary {
 struct Verdict {
     /// Completes "web is running on n1 and".
     outcome: String,
-    why: Exclusions,
+    why: ExclusionCauses,
     /// The resource has a node, so the scores that chose it are of interest.
-    is_placed: bool,
+    is_assigned: bool,
 }
 
 impl Verdict {
     fn new(outcome: impl Into<String>, cause: Cause) -> Self {
-        let why = Exclusions { main: vec![cause], ..Exclusions::default() };
-        Self { outcome: outcome.into(), why, is_placed: false }
+        let why = ExclusionCauses { main: vec![cause], ..ExclusionCauses::default() };
+        Self { outcome: outcome.into(), why, is_assigned: false }
     }
 }
 
@@ -79,7 +79,7 @@ impl FenceReport {
             }
         }
         if !active.is_empty() {
-            details.push(format!("It may still be running {}", list(&active)));
+            details.push(format!("It may still be running {}", join_with_and(&active)));
         }
         Summary {
             answer: format!("Node {node} will be fenced ({task}): {}.", fencing_reason(&why)),
@@ -96,12 +96,12 @@ impl Plan {
     /// Explains a resource that contains no others.
     pub fn summary(&self, report: &ResourceReport) -> Summary {
         let rsc = report.rsc;
-        // The nodes of bundles are closed to all other resources, which goes without saying.
+        // Bundle nodes are closed to all other resources, which is not worth mentioning.
         let is_relevant = |node: NodeIdx| self.is_bundled(rsc) || !self.is_bundle_node(node);
         let nodes: Vec<&NodeReport> =
             report.nodes.iter().filter(|node| is_relevant(node.index)).collect();
-        let Verdict { outcome, why, is_placed } = self.verdict(report, &nodes);
-        let (stated, rest) = why.main.split_at(why.main.len().min(MOST_CAUSES));
+        let Verdict { outcome, why, is_assigned } = self.verdict(report, &nodes);
+        let (stated, rest) = why.main.split_at(why.main.len().min(MAX_CAUSES));
         let clauses: Vec<&str> = stated.iter().map(|cause| cause.text.as_str()).collect();
         let more = if rest.is_empty() { "" } else { "; more causes follow" };
         let (id, state, clauses) = (&report.id, self.present_state(rsc), clauses.join("; "));
@@ -110,7 +110,7 @@ impl Plan {
         let further = rest.iter().chain(&why.others).filter(|cause| !answer.contains(&cause.text));
         let mut details: Vec<String> =
             further.map(|cause| format!("In addition, {}", cause.text)).collect();
-        if is_placed {
+        if is_assigned {
             details.extend(self.score_lines(rsc, &nodes, &why));
             let promotion = self
                 .promotion(rsc)
@@ -151,7 +151,7 @@ impl Plan {
 
     /// What favours the chosen node over the others.
     fn preferences(&self, rsc: RscIdx, nodes: &[&NodeReport]) -> Vec<Cause> {
-        let Exclusions { main: mut found, others, .. } = self.exclusions(rsc, nodes);
+        let ExclusionCauses { main: mut found, others, .. } = self.exclusion_causes(rsc, nodes);
         found.extend(others);
         for node in nodes.iter().filter(|node| node.ruled_out.is_empty()) {
             for step in node.steps.iter().chain(&node.later) {
@@ -165,7 +165,7 @@ impl Plan {
         found
     }
 
-    /// "is running on n1"
+    /// Describes the current state, as in "is running on n1".
     fn present_state(&self, rsc: RscIdx) -> String {
         let resource = &self[rsc];
         let nodes = &resource.running_on;
@@ -214,13 +214,13 @@ impl Plan {
             return Verdict::new("cannot be stopped", self.blocker(rsc, stop));
         }
         match resource.assigned_node() {
-            Some(to) => Verdict { is_placed: true, ..self.placed(rsc, to, nodes) },
-            None => self.unplaced(report, nodes),
+            Some(to) => Verdict { is_assigned: true, ..self.assigned_verdict(rsc, to, nodes) },
+            None => self.unassigned_verdict(report, nodes),
         }
     }
 
     /// The verdict for a resource that has no node.
-    fn unplaced(&self, report: &ResourceReport, nodes: &[&NodeReport]) -> Verdict {
+    fn unassigned_verdict(&self, report: &ResourceReport, nodes: &[&NodeReport]) -> Verdict {
         let rsc = report.rsc;
         let resource = &self[rsc];
         let is_active = !resource.running_on.is_empty();
@@ -236,10 +236,10 @@ impl Plan {
         if resource.kind() != Kind::Primitive {
             return Verdict::new(stops, Cause::new("instances", "it has no members or instances"));
         }
-        let mut why = self.exclusions(rsc, nodes);
+        let mut why = self.exclusion_causes(rsc, nodes);
         // A setting that stops it everywhere is the answer, whatever else applies.
         let disabled = causes::target_role(self, rsc, Role::Stopped);
-        let refusal = report.refusals.first().map(|cause| self.worded_refusal(cause));
+        let refusal = report.refusals.first().map(|cause| self.describe_refusal(cause));
         let outcome = if disabled.is_some() || self.options.stop_all {
             stops
         } else if is_active {
@@ -257,11 +257,11 @@ impl Plan {
         if why.main.is_empty() {
             why.main.push(Cause::default());
         }
-        Verdict { outcome: outcome.to_owned(), why, is_placed: false }
+        Verdict { outcome: outcome.to_owned(), why, is_assigned: false }
     }
 
     /// A colocation refuses a resource only if it finds no instance to interleave it with.
-    fn worded_refusal(&self, cause: &Cause) -> Cause {
+    fn describe_refusal(&self, cause: &Cause) -> Cause {
         let Some(index) = cause.colocation else { return cause.clone() };
         let primary = &self[self.constraints.colocations[index].primary].id;
         let text = format!("{} leaves it no instance of {primary} to run with", cause.text);
@@ -269,10 +269,10 @@ impl Plan {
     }
 
     /// The verdict for a resource that is assigned to `to`.
-    fn placed(&self, rsc: RscIdx, to: NodeIdx, nodes: &[&NodeReport]) -> Verdict {
+    fn assigned_verdict(&self, rsc: RscIdx, to: NodeIdx, nodes: &[&NodeReport]) -> Verdict {
         let resource = &self[rsc];
         let (from, name) = (&resource.running_on, &self[to].name);
-        if let Some(start) = self.impossible_start(rsc) {
+        if let Some(start) = self.unrunnable_start(rsc) {
             let cause = self.blocker(rsc, start);
             if from.is_empty() {
                 return Verdict::new(format!("cannot start on {name}"), cause);
@@ -290,10 +290,13 @@ impl Plan {
             return Verdict::new(format!("cannot start on {name}"), causes::no_quorum());
         }
         if from.is_empty() {
-            return Verdict::new(format!("will start on {name}"), self.choice(rsc, to, nodes));
+            return Verdict::new(
+                format!("will start on {name}"),
+                self.choice_cause(rsc, to, nodes),
+            );
         }
         if from.contains(&to) {
-            return self.staying(rsc, to, nodes);
+            return self.staying_verdict(rsc, to, nodes);
         }
         let outcome = format!("will move to {name}");
         let left: Vec<&NodeReport> =
@@ -301,15 +304,15 @@ impl Plan {
         if left.is_empty() && !self.options.symmetric {
             return Verdict::new(outcome, opt_in(&self.node_list(from)));
         }
-        let why = self.exclusions(rsc, &left);
+        let why = self.exclusion_causes(rsc, &left);
         if why.main.is_empty() {
-            return Verdict::new(outcome, self.choice(rsc, to, nodes));
+            return Verdict::new(outcome, self.choice_cause(rsc, to, nodes));
         }
-        Verdict { outcome, why, is_placed: true }
+        Verdict { outcome, why, is_assigned: true }
     }
 
     /// The verdict for a resource that is active on the node that it is assigned to.
-    fn staying(&self, rsc: RscIdx, on: NodeIdx, nodes: &[&NodeReport]) -> Verdict {
+    fn staying_verdict(&self, rsc: RscIdx, on: NodeIdx, nodes: &[&NodeReport]) -> Verdict {
         let resource = &self[rsc];
         if resource.running_on.len() > 1 {
             let outcome = format!("will be recovered on {}", self[on].name);
@@ -334,12 +337,12 @@ impl Plan {
         }
         match self.promotion(rsc) {
             Some((outcome, cause)) => Verdict::new(outcome, cause),
-            None => Verdict::new("will stay there", self.choice(rsc, on, nodes)),
+            None => Verdict::new("will stay there", self.choice_cause(rsc, on, nodes)),
         }
     }
 
     /// Why `to` won among the nodes that can run a resource.
-    fn choice(&self, rsc: RscIdx, to: NodeIdx, nodes: &[&NodeReport]) -> Cause {
+    fn choice_cause(&self, rsc: RscIdx, to: NodeIdx, nodes: &[&NodeReport]) -> Cause {
         let (resource, name) = (&self[rsc], &self[to].name);
         let moves = !resource.running_on.is_empty() && !resource.running_on.contains(&to);
         let rivals = nodes.iter().filter(|node| !node.chosen && node.ruled_out.is_empty());
@@ -368,7 +371,7 @@ impl Plan {
     fn promotion(&self, rsc: RscIdx) -> Option<(&'static str, Cause)> {
         let clone = self.uber_parent(rsc);
         let limits = self[clone].as_clone().filter(|_| self[clone].is(RscFlags::PROMOTABLE))?;
-        let instance = lineage(self, rsc).find(|at| self[*at].parent == Some(clone))?;
+        let instance = lineage(self, rsc).find(|idx| self[*idx].parent == Some(clone))?;
         let (resource, score) = (&self[rsc], self[instance].sort_index);
         let (is_promoted, shown) = (resource.role == Role::Promoted, readable_score(score));
         let cause = |text: String| Cause::new("promotion", text);
@@ -403,7 +406,12 @@ impl Plan {
     }
 
     /// The scores on the available nodes, and each cause that went into them.
-    fn score_lines(&self, rsc: RscIdx, nodes: &[&NodeReport], why: &Exclusions) -> Vec<String> {
+    fn score_lines(
+        &self,
+        rsc: RscIdx,
+        nodes: &[&NodeReport],
+        why: &ExclusionCauses,
+    ) -> Vec<String> {
         let (mut scores, mut unavailable) = (Vec::new(), Vec::new());
         let mut parts: Vec<(&str, i32, Vec<NodeIdx>)> = Vec::new();
         for node in nodes.iter().copied() {
@@ -421,7 +429,7 @@ impl Plan {
                     continue;
                 }
                 match parts.iter().position(|part| part.0 == text && part.1 == amount) {
-                    Some(at) => parts[at].2.push(node.index),
+                    Some(idx) => parts[idx].2.push(node.index),
                     None => parts.push((text, amount, vec![node.index])),
                 }
             }
@@ -439,7 +447,7 @@ impl Plan {
     /// What the scheduled actions of a resource wait for outside of the resource.
     fn waiting_lines(&self, rsc: RscIdx) -> Vec<String> {
         let mut lines = Vec::new();
-        for action in self[rsc].actions.iter().map(|at| &self.actions[*at]) {
+        for action in self[rsc].actions.iter().map(|idx| &self.actions[*idx]) {
             let is_skipped = action.flags.any(ActionFlags::OPTIONAL | ActionFlags::PSEUDO);
             let (Some(noun), Some(node)) = (task_noun(&action.task), action.node) else { continue };
             if is_skipped || !action.is(ActionFlags::RUNNABLE) {
@@ -448,7 +456,11 @@ impl Plan {
             let inputs = action.before.iter().filter(|related| related.in_graph);
             let names = distinct(inputs.filter_map(|input| self.foreign_action(rsc, input.action)));
             if !names.is_empty() {
-                lines.push(format!("Its {noun} on {} waits for {}", self[node].name, list(&names)));
+                lines.push(format!(
+                    "Its {noun} on {} waits for {}",
+                    self[node].name,
+                    join_with_and(&names)
+                ));
             }
         }
         lines
@@ -469,16 +481,16 @@ impl Plan {
 
     /// An action of a resource that the transition needs.
     pub(super) fn required(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
-        self[rsc].actions.iter().copied().find(|at| {
-            let action = &self.actions[*at];
+        self[rsc].actions.iter().copied().find(|idx| {
+            let action = &self.actions[*idx];
             action.task == *task && action.node.is_some() && !action.is(ActionFlags::OPTIONAL)
         })
     }
 
     /// A required action that cannot run although its node is online.
     fn unrunnable(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
-        self.required(rsc, task).filter(|at| {
-            let action = &self.actions[*at];
+        self.required(rsc, task).filter(|idx| {
+            let action = &self.actions[*idx];
             !action.flags.any(ActionFlags::RUNNABLE | ActionFlags::PSEUDO)
                 && action.node.is_some_and(|node| self[node].online)
         })
@@ -491,7 +503,7 @@ fn contributions(node: &NodeReport) -> Vec<(&str, i32)> {
     for step in node.steps.iter().chain(&node.later).filter(|step| !step.cause.is_derived) {
         let text = step.cause.text.as_str();
         match sums.iter().position(|sum| sum.0 == text) {
-            Some(at) => sums[at].1 = step.change.applied_to(sums[at].1),
+            Some(idx) => sums[idx].1 = step.change.applied_to(sums[idx].1),
             None => sums.push((text, step.change.applied_to(0))),
         }
     }
@@ -499,7 +511,7 @@ fn contributions(node: &NodeReport) -> Vec<(&str, i32)> {
     sums
 }
 
-/// Words a reason for fencing whose text in the log is not self-explanatory.
+/// Rephrases a reason for fencing whose text in the log is not self-explanatory.
 fn fencing_reason(reason: &str) -> &str {
     match reason {
         "deadman ticket was lost" => "a resource on it lost its ticket (loss-policy=fence)",
@@ -507,6 +519,7 @@ fn fencing_reason(reason: &str) -> &str {
     }
 }
 
+/// The cause for nodes that an opt-in cluster does not allow.
 fn opt_in(nodes: &str) -> Cause {
     let text = format!("no location constraint allows {nodes}, and symmetric-cluster is false");
     Cause::new("option", text)

@@ -6,54 +6,55 @@ use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx};
 use transition::{Action, Header, Place};
 
-use super::{Face, GraphBuilder};
+use super::{GraphBuilder, Route};
 use crate::common::remote::is_known_to_be_down;
 
 impl GraphBuilder<'_> {
-    pub(super) fn graph_action(&mut self, at: ActionIdx, face: Face) -> Action {
-        let header = self.header(at, face);
-        let (attributes, parameters) = self.graph_attributes(at);
-        let action = &self.cluster.actions[at];
+    pub(super) fn graph_action(&mut self, idx: ActionIdx, route: Route) -> Action {
+        let header = self.header(idx, route);
+        let (attributes, parameters) = self.graph_attributes(idx);
+        let action = &self.cluster.actions[idx];
         let pseudo = action.is(ActionFlags::PSEUDO);
-        let told = header.kind == transition::Kind::Pseudo && action.task == Task::MaintenanceNodes;
+        let is_maintenance_update =
+            header.kind == transition::Kind::Pseudo && action.task == Task::MaintenanceNodes;
         Action {
             shutdown_lock: action
                 .rsc
-                .filter(|_| !pseudo && self.locks_to_node(at))
+                .filter(|_| !pseudo && self.locks_to_node(idx))
                 .map(|rsc| self.cluster[rsc].lock_time),
             resource: action.rsc.filter(|_| !pseudo).map(|rsc| self.graph_resource(rsc)),
             attributes,
             parameters,
-            downed: self.downed(at),
-            maintenance: told.then(|| self.maintenance_changes()),
+            downed: self.downed(idx),
+            maintenance: is_maintenance_update.then(|| self.maintenance_changes()),
             header,
         }
     }
 
-    pub(super) fn header(&self, at: ActionIdx, face: Face) -> Header {
-        let action = &self.cluster.actions[at];
+    pub(super) fn header(&self, idx: ActionIdx, route: Route) -> Header {
+        let action = &self.cluster.actions[idx];
         let (mut key, mut internal_key) = (Arc::clone(&action.key), None);
         if let Some(name) = action.rsc.and_then(|rsc| self.cluster[rsc].history_name.as_deref()) {
-            internal_key = Some(std::mem::replace(&mut key, self.shown_key(at, name).into()));
+            internal_key = Some(std::mem::replace(&mut key, self.history_key(idx, name).into()));
         }
         Header {
-            kind: face.kind,
+            kind: route.kind,
             mode: (action.task == Task::LrmDelete).then(|| "cib".into()),
-            id: at.number(),
+            id: idx.number(),
             operation: action.task.clone(),
             key,
             internal_key,
-            node: face.node.map(|node| Place {
+            node: route.node.map(|node| Place {
                 name: Arc::clone(&self.cluster[node].name),
                 uuid: Arc::clone(&self.cluster[node].id),
             }),
-            router: face.router.map(|router| Arc::clone(&self.cluster[router].name)),
+            router: route.router.map(|router| Arc::clone(&self.cluster[router].name)),
         }
     }
 
-    /// The key of an action with the name that the history has for its resource.
-    fn shown_key(&self, at: ActionIdx, name: &str) -> String {
-        let action = &self.cluster.actions[at];
+    /// The key of an action, with the resource's name in the history instead of its ID.
+    fn history_key(&self, idx: ActionIdx, name: &str) -> String {
+        let action = &self.cluster.actions[idx];
         if action.task == Task::Notify {
             let kind = action.meta("notify_type").unwrap_or_default();
             return pcmk_types::key::notify_key(name, kind, &action.notify_operation());
@@ -62,18 +63,18 @@ impl GraphBuilder<'_> {
         pcmk_types::key::op_key(name, task, action.interval_ms())
     }
 
-    /// How an action is written now. Its node is remembered: the action is told it also if
-    /// it has none in the end.
-    pub(super) fn face(&mut self, at: ActionIdx) -> Face {
-        let node = self.graph_node(at);
-        let action = &mut self.cluster.actions[at];
+    /// Determines how an action is executed at this point. Its node is also stored in the action,
+    /// which keeps `on_node` even if it has no node when it is written.
+    pub(super) fn current_route(&mut self, idx: ActionIdx) -> Route {
+        let node = self.graph_node(idx);
+        let action = &mut self.cluster.actions[idx];
         action.graph_node = node.or(action.graph_node);
-        let router = node.and_then(|_| self.router_of(at));
-        Face { kind: self.graph_kind(at), node, router }
+        let router = node.and_then(|_| self.router_of(idx));
+        Route { kind: self.graph_kind(idx), node, router }
     }
 
-    fn graph_kind(&self, at: ActionIdx) -> transition::Kind {
-        let action = &self.cluster.actions[at];
+    fn graph_kind(&self, idx: ActionIdx) -> transition::Kind {
+        let action = &self.cluster.actions[idx];
         let pseudo = action.is(ActionFlags::PSEUDO);
         match action.task {
             Task::Stonith if pseudo => transition::Kind::Pseudo,
@@ -85,14 +86,16 @@ impl GraphBuilder<'_> {
         }
     }
 
-    /// The node that is written, if it is.
-    pub(super) fn graph_node(&self, at: ActionIdx) -> Option<NodeIdx> {
-        let action = &self.cluster.actions[at];
-        let pseudo = self.graph_kind(at) == transition::Kind::Pseudo;
+    /// The node that the graph names. A pseudo-action has none, unless it is a guest's fencing.
+    pub(super) fn graph_node(&self, idx: ActionIdx) -> Option<NodeIdx> {
+        let action = &self.cluster.actions[idx];
+        let pseudo = self.graph_kind(idx) == transition::Kind::Pseudo;
         action.node.filter(|_| !pseudo || action.task == Task::Stonith)
     }
 
-    /// The cluster node whose connection an action on a remote node goes through.
+    /// The cluster node through whose connection an action on a remote node is executed. If the
+    /// connection moves, actions that take a resource down use the old host, and the others the new
+    /// one.
     fn router_of(&self, action: ActionIdx) -> Option<NodeIdx> {
         let action = &self.cluster.actions[action];
         let node = action.node.filter(|node| self.cluster[*node].is_remote())?;
@@ -115,8 +118,9 @@ impl GraphBuilder<'_> {
         if began == ended || (on_old && !migrating) { Some(began) } else { Some(ended) }
     }
 
-    fn locks_to_node(&self, at: ActionIdx) -> bool {
-        let action = &self.cluster.actions[at];
+    /// Whether the controller must record a shutdown lock with the result of this action.
+    fn locks_to_node(&self, idx: ActionIdx) -> bool {
+        let action = &self.cluster.actions[idx];
         let (Some(rsc), Some(node)) = (action.rsc, action.node) else { return false };
         self.cluster[rsc].lock_node == Some(node)
             && (!self.cluster[node].shutdown || action.task == Task::Stop)

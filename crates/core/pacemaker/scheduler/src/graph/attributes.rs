@@ -1,4 +1,5 @@
-//! What an action in the graph carries: parameters, meta-attributes, who goes down.
+//! The attributes of an action in the graph: its parameters and meta-attributes, its resource, and
+//! the nodes that it takes down.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,16 +18,16 @@ type Pairs = Vec<(Text, Text)>;
 /// limited number of attributes. Neither the controller nor the fencer reads them.
 const MAX_FENCING_ATTRIBUTES: usize = 512;
 
-/// Texts that many actions have, each made once.
+/// Interns the strings that many actions share.
 #[derive(Debug, Default)]
-pub(crate) struct Words {
-    /// Names of meta-attributes as they stand among parameters; some are left out there.
+pub(crate) struct StringPool {
+    /// Maps a meta-attribute's name to its `CRM_meta_` form, or to `None` if the graph omits it.
     meta: BTreeMap<Text, Option<Text>>,
     other: BTreeSet<Text>,
     feature_set: Option<Text>,
 }
 
-impl Words {
+impl StringPool {
     fn meta_name(&mut self, name: &str) -> Option<Text> {
         if let Some(known) = self.meta.get(name) {
             return known.clone();
@@ -37,7 +38,7 @@ impl Words {
         new
     }
 
-    pub(crate) fn of(&mut self, text: &str) -> Text {
+    pub(crate) fn intern(&mut self, text: &str) -> Text {
         if let Some(known) = self.other.get(text) {
             return Arc::clone(known);
         }
@@ -47,11 +48,11 @@ impl Words {
     }
 }
 
-/// Attributes by name; the first of a name counts.
+/// Collects the attributes of one action. The first value for a name wins.
 struct Attributes<'a> {
-    words: &'a mut Words,
+    strings: &'a mut StringPool,
     named: BTreeMap<Text, Text>,
-    /// Those whose names begin with a digit.
+    /// The parameters whose names begin with a digit, and so cannot be XML attributes.
     numbered: Pairs,
 }
 
@@ -73,39 +74,41 @@ impl Attributes<'_> {
     }
 
     fn add_meta(&mut self, name: &str, value: &Text) {
-        if let Some(name) = self.words.meta_name(name) {
+        if let Some(name) = self.strings.meta_name(name) {
             self.add(&name, value);
         }
     }
 
     /// Adds a meta-attribute, or replaces it.
     fn set_meta(&mut self, name: &str, value: &str) {
-        if let Some(name) = self.words.meta_name(name) {
-            self.named.insert(name, self.words.of(value));
+        if let Some(name) = self.strings.meta_name(name) {
+            self.named.insert(name, self.strings.intern(value));
         }
     }
 }
 
 impl GraphBuilder<'_> {
-    pub(super) fn graph_attributes(&mut self, at: ActionIdx) -> (Pairs, Pairs) {
-        let (rsc, node) = (self.cluster.actions[at].rsc, self.cluster.actions[at].node);
+    /// Returns an action's attributes, and separately the parameters whose names begin with a
+    /// digit.
+    pub(super) fn graph_attributes(&mut self, idx: ActionIdx) -> (Pairs, Pairs) {
+        let (rsc, node) = (self.cluster.actions[idx].rsc, self.cluster.actions[idx].node);
         let of_rsc =
             rsc.filter(|rsc| node.is_some() || self.cluster[*rsc].kind() == Kind::Primitive);
         let params = of_rsc.map(|rsc| self.cluster.params(rsc, node));
-        let mut words = std::mem::take(&mut self.words);
-        let feature_set = words.of("crm_feature_set");
+        let mut strings = std::mem::take(&mut self.strings);
+        let feature_set = strings.intern("crm_feature_set");
         let version =
-            words.feature_set.get_or_insert_with(|| self.cluster.feature_set.to_string().into());
+            strings.feature_set.get_or_insert_with(|| self.cluster.feature_set.to_string().into());
         let named = BTreeMap::from([(feature_set, Arc::clone(version))]);
-        let mut attributes = Attributes { words: &mut words, named, numbered: Vec::new() };
-        let action = &self.cluster.actions[at];
+        let mut attributes = Attributes { strings: &mut strings, named, numbered: Vec::new() };
+        let action = &self.cluster.actions[idx];
         for (name, value) in &action.params {
             attributes.add_parameter(name, value);
         }
         for (name, value) in params.iter().flat_map(|params| params.iter()) {
             attributes.add_parameter(name, value);
         }
-        self.add_action_meta(at, &mut attributes);
+        self.add_action_meta(idx, &mut attributes);
         if let Some(rsc) = rsc {
             let mut outer = Some(rsc);
             while let Some(rsc) = outer {
@@ -116,7 +119,7 @@ impl GraphBuilder<'_> {
                 }
                 outer = self.cluster[rsc].parent;
             }
-            self.add_guest_meta(at, rsc, &mut attributes);
+            self.add_guest_meta(idx, rsc, &mut attributes);
         } else if let Some(node) = node.filter(|_| action.task == Task::Stonith)
             && !self.cluster.feature_set.has_pacemaker_3_graph()
         {
@@ -128,18 +131,18 @@ impl GraphBuilder<'_> {
             }
         }
         let Attributes { named, numbered, .. } = attributes;
-        self.words = words;
+        self.strings = strings;
         (named.into_iter().collect(), numbered)
     }
 
-    fn add_action_meta(&self, at: ActionIdx, attributes: &mut Attributes<'_>) {
-        let action = &self.cluster.actions[at];
+    fn add_action_meta(&self, idx: ActionIdx, attributes: &mut Attributes<'_>) {
+        let action = &self.cluster.actions[idx];
         if let Some(node) = action.graph_node {
             attributes.add_meta("on_node", &self.cluster[node].name);
             attributes.add_meta("on_node_uuid", &self.cluster[node].id);
         }
         if let Some(rc) = action.expected_rc {
-            let rc = attributes.words.of(rc);
+            let rc = attributes.strings.intern(rc);
             attributes.add_meta("op_target_rc", &rc);
         }
         for (name, value) in action.meta.iter() {
@@ -154,11 +157,11 @@ impl GraphBuilder<'_> {
             }
         }
         let mut outer = Some(rsc);
-        while let Some(at) = outer {
-            if let Some(container) = self.cluster[at].container {
+        while let Some(idx) = outer {
+            if let Some(container) = self.cluster[idx].container {
                 attributes.set_meta("container", &self.cluster[container].id);
             }
-            outer = self.cluster[at].parent;
+            outer = self.cluster[idx].parent;
         }
         if let Some(ip) = self.cluster[rsc].meta("external-ip") {
             attributes.named.insert("pcmk_external_ip".into(), ip.into());
@@ -183,8 +186,9 @@ impl GraphBuilder<'_> {
         }
     }
 
-    fn add_guest_meta(&self, at: ActionIdx, rsc: RscIdx, attributes: &mut Attributes<'_>) {
-        let action = &self.cluster.actions[at];
+    /// Names the physical host for an action on a guest node.
+    fn add_guest_meta(&self, idx: ActionIdx, rsc: RscIdx, attributes: &mut Attributes<'_>) {
+        let action = &self.cluster.actions[idx];
         let Some(container) = action.node.and_then(|node| self.cluster.guest_container(node))
         else {
             return;
@@ -210,6 +214,8 @@ impl GraphBuilder<'_> {
         }
     }
 
+    /// An anonymous instance is written under the ID of its definition, with its own as the long
+    /// ID.
     pub(super) fn graph_resource(&self, rsc: RscIdx) -> Resource {
         let resource = &self.cluster[rsc];
         let name = resource.history_name.as_ref();
@@ -235,10 +241,10 @@ impl GraphBuilder<'_> {
         }
     }
 
-    /// Ids of the nodes that are down once an action is done.
-    pub(super) fn downed(&self, at: ActionIdx) -> Vec<Text> {
-        let action = &self.cluster.actions[at];
-        let Some(node) = self.graph_node(at) else { return Vec::new() };
+    /// The IDs of the nodes that are expected to leave because of an action.
+    pub(super) fn downed(&self, idx: ActionIdx) -> Vec<Text> {
+        let action = &self.cluster.actions[idx];
+        let Some(node) = self.graph_node(idx) else { return Vec::new() };
         let own = Arc::clone(&self.cluster[node].id);
         match action.task {
             Task::DoShutdown => vec![own],
@@ -249,7 +255,7 @@ impl GraphBuilder<'_> {
                 }
                 let mut down = vec![own];
                 if self.cluster.have_remote_nodes {
-                    // The last found to run there comes first.
+                    // Fencing a host also takes down its guests.
                     for rsc in self.cluster[node].running.iter().copied() {
                         if self.cluster[rsc].is_remote_node && self.cluster[rsc].container.is_some()
                         {

@@ -54,9 +54,9 @@ impl GraphBuilder<'_> {
             open_inputs[draft.action.at()] = draft.inputs.len();
             draft.inputs.iter().for_each(|(input, _)| dependents[input.at()].push(draft.action));
         }
-        let mut ready = Vec::from_iter((0..open_inputs.len()).filter(|at| open_inputs[*at] == 0));
-        while let Some(at) = ready.pop() {
-            for then in &dependents[at] {
+        let mut ready = Vec::from_iter((0..open_inputs.len()).filter(|idx| open_inputs[*idx] == 0));
+        while let Some(idx) = ready.pop() {
+            for then in &dependents[idx] {
                 open_inputs[then.at()] -= 1;
                 ready.extend((open_inputs[then.at()] == 0).then_some(then.at()));
             }
@@ -65,6 +65,7 @@ impl GraphBuilder<'_> {
         stuck.map(|draft| (draft.action, draft.inputs.iter().map(|it| it.0).collect())).collect()
     }
 
+    /// Classifies an edge. `None` if it must not be removed.
     fn precaution(&self, first: ActionIdx, then: ActionIdx) -> Option<Precaution> {
         let (one, two) = (&self.cluster.actions[first], &self.cluster.actions[then]);
         let [is_first_connection, is_then_connection] =
@@ -98,13 +99,14 @@ impl GraphBuilder<'_> {
     }
 }
 
+/// Whether `action` waits for `other`, directly or indirectly.
 fn waits_for(inputs: &Inputs, action: ActionIdx, other: ActionIdx) -> bool {
     let (mut seen, mut open) = (BTreeSet::new(), vec![action]);
-    while let Some(at) = open.pop() {
-        if at == other {
+    while let Some(idx) = open.pop() {
+        if idx == other {
             return true;
         }
-        open.extend(inputs.get(&at).into_iter().flatten().filter(|input| seen.insert(**input)));
+        open.extend(inputs.get(&idx).into_iter().flatten().filter(|input| seen.insert(**input)));
     }
     false
 }

@@ -1,4 +1,4 @@
-//! The graph: the actions that are needed and can be run, with what each waits for.
+//! Builds the transition graph from the required, runnable actions and their inputs.
 
 mod action;
 mod attributes;
@@ -13,28 +13,28 @@ use pcmk_types::options::{OptionSpec, cluster};
 use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, RscIdx};
 use transition::{Graph, Input, Settings, Synapse};
 
-use self::attributes::Words;
+use self::attributes::StringPool;
 use crate::common::graph_filter::{belongs_in_graph, input_belongs_in_graph};
 use crate::common::resources::replicas;
 use crate::notifications::Notifications;
 use crate::ordering::flags::action_flags;
 use crate::ordering::members::MemberTallies;
 
-/// What of an action's name in the graph may change while that is made.
+/// How an action is executed. It can change while the graph is built, so each use takes a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Face {
+struct Route {
     kind: transition::Kind,
     node: Option<NodeIdx>,
     router: Option<NodeIdx>,
 }
 
-/// A synapse in the making.
+/// A synapse whose inputs have not been written yet.
 #[derive(Debug)]
-pub(crate) struct Draft {
+pub(crate) struct SynapseDraft {
     action: ActionIdx,
-    face: Face,
-    /// What it waits for, as that was at the time.
-    inputs: Vec<(ActionIdx, Face)>,
+    route: Route,
+    /// The inputs, each with its route at the time when the synapse was added.
+    inputs: Vec<(ActionIdx, Route)>,
 }
 
 /// Creates the transition graph. Also returns the actions that were left out because one of their
@@ -53,7 +53,7 @@ pub(crate) fn create_graph(
         claim_probes,
         graph,
         drafts: Vec::new(),
-        words: Words::default(),
+        strings: StringPool::default(),
         dropped: Vec::new(),
     };
     builder.build();
@@ -67,8 +67,8 @@ struct GraphBuilder<'a> {
     claim_probes: &'a [ActionIdx],
     graph: Graph,
     /// One for each synapse of `graph`, in the same order.
-    drafts: Vec<Draft>,
-    words: Words,
+    drafts: Vec<SynapseDraft>,
+    strings: StringPool,
     dropped: Vec<ActionIdx>,
 }
 
@@ -77,7 +77,7 @@ impl GraphBuilder<'_> {
         self.notifications.require_stop_notifications(self.cluster);
         self.notifications.send_owed_notifications(self.cluster, self.claim_probes);
         for rsc in self.cluster.top.clone() {
-            self.add_actions_to_graph(rsc);
+            self.add_resource(rsc);
         }
         let maintenance = self.maintenance_changes();
         if !maintenance.is_empty() {
@@ -85,17 +85,17 @@ impl GraphBuilder<'_> {
             self.cluster.actions[update].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
         }
         for action in self.cluster.actions.latest_first() {
-            self.add_to_graph(action);
+            self.add_action(action);
         }
         if self.cluster.verdict.is_planned {
             self.drop_unreachable_actions();
             self.order_remote_notifications();
         }
         self.break_loops();
-        self.name_inputs();
+        self.write_inputs();
     }
 
-    /// Remote nodes that are to be told whether they are in maintenance.
+    /// The remote nodes whose maintenance state has changed, each with the new state.
     fn maintenance_changes(&self) -> Vec<(Arc<str>, bool)> {
         let nodes = self.cluster.node_order.iter().map(|node| &self.cluster[*node]);
         nodes
@@ -104,49 +104,53 @@ impl GraphBuilder<'_> {
             .collect()
     }
 
-    /// Names what each synapse waits for: by its number what is in the graph as it was then.
-    fn name_inputs(&mut self) {
+    /// Writes the inputs of all synapses. An input refers to an action by its ID if the graph has
+    /// that action with the same route, and otherwise carries its own header.
+    fn write_inputs(&mut self) {
+        debug_assert_eq!(
+            self.drafts.len(),
+            self.graph.synapses.len(),
+            "one draft for each synapse"
+        );
         let drafts = std::mem::take(&mut self.drafts);
         let mut written = vec![None; self.cluster.actions.len()];
         for draft in &drafts {
-            written[draft.action.at()] = Some(draft.face);
+            written[draft.action.at()] = Some(draft.route);
         }
-        for (at, draft) in drafts.iter().enumerate() {
-            let named = |(other, face): &(ActionIdx, Face)| match written[other.at()] {
-                Some(known) if known == *face => Input::Action(other.number()),
-                _ => Input::Other(Box::new(self.header(*other, *face))),
+        for (idx, draft) in drafts.iter().enumerate() {
+            let named = |(other, route): &(ActionIdx, Route)| match written[other.at()] {
+                Some(known) if known == *route => Input::Action(other.number()),
+                _ => Input::Other(Box::new(self.header(*other, *route))),
             };
             let inputs = draft.inputs.iter().map(named).collect();
-            self.graph.synapses[at].inputs = inputs;
+            self.graph.synapses[idx].inputs = inputs;
         }
     }
-}
 
-/// Kinds of resources.
-impl GraphBuilder<'_> {
-    fn add_own_to_graph(&mut self, rsc: RscIdx) {
+    fn add_actions_then_children(&mut self, rsc: RscIdx) {
         for action in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
-            self.add_to_graph(action);
+            self.add_action(action);
         }
         for child in self.cluster[rsc].children.clone() {
-            self.add_actions_to_graph(child);
+            self.add_resource(child);
         }
     }
 
-    fn add_clone_to_graph(&mut self, rsc: RscIdx) {
+    fn add_clone(&mut self, rsc: RscIdx) {
         for action in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
+            // This updates the pseudo-action's flags from the instances.
             action_flags(self.cluster, self.tallies, rsc, action, None);
         }
         self.notifications.create_notifications(self.cluster, rsc);
         for child in self.cluster[rsc].children.clone() {
-            self.add_actions_to_graph(child);
+            self.add_resource(child);
         }
-        self.add_own_to_graph(rsc);
+        self.add_actions_then_children(rsc);
     }
 
-    fn add_bundle_to_graph(&mut self, rsc: RscIdx) {
+    fn add_bundle(&mut self, rsc: RscIdx) {
         if let Some(inner) = self.cluster.bundled_resource(rsc) {
-            self.add_actions_to_graph(inner);
+            self.add_resource(inner);
         }
         for replica in replicas(self.cluster, rsc) {
             if let Some(remote) = replica.remote
@@ -156,35 +160,33 @@ impl GraphBuilder<'_> {
             }
             let parts = [replica.ip, Some(replica.container), replica.remote];
             for part in parts.into_iter().flatten() {
-                self.add_actions_to_graph(part);
+                self.add_resource(part);
             }
         }
     }
-}
 
-/// One action.
-impl GraphBuilder<'_> {
-    fn add_to_graph(&mut self, at: ActionIdx) {
-        if !self.cluster.actions[at].is(ActionFlags::INPUTS_DEDUPLICATED) {
-            self.merge_inputs(at);
-            self.cluster.actions[at].flags.set(ActionFlags::INPUTS_DEDUPLICATED);
+    /// Adds a synapse for an action, unless it has one or does not belong in the graph.
+    fn add_action(&mut self, idx: ActionIdx) {
+        if !self.cluster.actions[idx].is(ActionFlags::INPUTS_DEDUPLICATED) {
+            self.merge_inputs(idx);
+            self.cluster.actions[idx].flags.set(ActionFlags::INPUTS_DEDUPLICATED);
         }
-        if self.cluster.actions[at].is(ActionFlags::ADDED_TO_GRAPH)
-            || !belongs_in_graph(self.cluster, at)
+        if self.cluster.actions[idx].is(ActionFlags::ADDED_TO_GRAPH)
+            || !belongs_in_graph(self.cluster, idx)
         {
             return;
         }
-        self.cluster.actions[at].flags.set(ActionFlags::ADDED_TO_GRAPH);
-        let face = self.face(at);
-        let action = self.graph_action(at, face);
-        let of_rsc = self.cluster.actions[at].rsc.map_or(0, |rsc| self.cluster[rsc].priority);
-        let priority = self.cluster.actions[at].priority.max(of_rsc).max(0);
+        self.cluster.actions[idx].flags.set(ActionFlags::ADDED_TO_GRAPH);
+        let route = self.current_route(idx);
+        let action = self.graph_action(idx, route);
+        let of_rsc = self.cluster.actions[idx].rsc.map_or(0, |rsc| self.cluster[rsc].priority);
+        let priority = self.cluster.actions[idx].priority.max(of_rsc).max(0);
         let mut inputs = Vec::new();
-        for input in (0..self.cluster.actions[at].before.len()).rev() {
-            if input_belongs_in_graph(self.cluster, at, input) {
-                self.cluster.actions[at].before[input].in_graph = true;
-                let other = self.cluster.actions[at].before[input].action;
-                inputs.push((other, self.face(other)));
+        for input in (0..self.cluster.actions[idx].before.len()).rev() {
+            if input_belongs_in_graph(self.cluster, idx, input) {
+                self.cluster.actions[idx].before[input].in_graph = true;
+                let other = self.cluster.actions[idx].before[input].action;
+                inputs.push((other, self.current_route(other)));
             }
         }
         let id = u32::try_from(self.graph.synapses.len()).unwrap_or(u32::MAX);
@@ -194,13 +196,13 @@ impl GraphBuilder<'_> {
             actions: vec![action],
             inputs: Vec::new(),
         });
-        self.drafts.push(Draft { action: at, face, inputs });
+        self.drafts.push(SynapseDraft { action: idx, route, inputs });
     }
 
-    /// Sorts what an action waits for, and brings together what is there twice.
-    fn merge_inputs(&mut self, at: ActionIdx) {
-        let before = &mut self.cluster.actions[at].before;
-        // What was added last comes first where actions are the same.
+    /// Sorts an action's inputs by descending ID, and merges the relations of duplicates.
+    fn merge_inputs(&mut self, idx: ActionIdx) {
+        let before = &mut self.cluster.actions[idx].before;
+        // Among duplicates, the newest is the one that is kept.
         before.reverse();
         before.sort_by_key(|input| input.action);
         before.dedup_by(|later, kept| {
@@ -216,12 +218,12 @@ impl GraphBuilder<'_> {
 
 /// How an action is written.
 impl GraphBuilder<'_> {
-    /// Adds actions to the graph.
-    fn add_actions_to_graph(&mut self, rsc: RscIdx) {
+    /// Adds the actions of a resource and its children.
+    fn add_resource(&mut self, rsc: RscIdx) {
         match self.cluster[rsc].kind() {
-            Kind::Primitive | Kind::Group => self.add_own_to_graph(rsc),
-            Kind::Clone => self.add_clone_to_graph(rsc),
-            Kind::Bundle => self.add_bundle_to_graph(rsc),
+            Kind::Primitive | Kind::Group => self.add_actions_then_children(rsc),
+            Kind::Clone => self.add_clone(rsc),
+            Kind::Bundle => self.add_bundle(rsc),
         }
     }
 }

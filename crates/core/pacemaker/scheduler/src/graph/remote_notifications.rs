@@ -6,8 +6,8 @@ use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionIdx, Relation};
 
-use super::{Face, GraphBuilder};
-use crate::common::remote::{due_action, is_known_to_be_down};
+use super::{GraphBuilder, Route};
+use crate::common::remote::{is_known_to_be_down, scheduled_action};
 
 impl GraphBuilder<'_> {
     /// The notifications of stops and demotions use the old connection while it works. All others
@@ -20,8 +20,8 @@ impl GraphBuilder<'_> {
             return;
         }
         let mut edges = Vec::new();
-        for note in self.drafts.iter().map(|draft| draft.action) {
-            let action = &self.cluster.actions[note];
+        for notification in self.drafts.iter().map(|draft| draft.action) {
+            let action = &self.cluster.actions[notification];
             let node = action.node.filter(|_| action.task == Task::Notify);
             let Some(connection) = node.and_then(|node| self.cluster[node].connection) else {
                 continue;
@@ -29,19 +29,22 @@ impl GraphBuilder<'_> {
             let is_early = matches!(action.notify_operation(), Task::Stop | Task::Demote);
             if is_early && !is_known_to_be_down(self.cluster, connection) {
                 let ends = [Task::Stop, Task::MigrateTo]
-                    .map(|task| due_action(self.cluster, connection, &task));
-                edges.extend(ends.into_iter().flatten().map(|end| (note, end)));
+                    .map(|task| scheduled_action(self.cluster, connection, &task));
+                edges.extend(ends.into_iter().flatten().map(|end| (notification, end)));
             } else {
                 edges.extend(
-                    due_action(self.cluster, connection, &Task::Start).map(|start| (start, note)),
+                    scheduled_action(self.cluster, connection, &Task::Start)
+                        .map(|start| (start, notification)),
                 );
             }
         }
         let drafts = self.drafts.iter().enumerate();
-        let places: BTreeMap<ActionIdx, (usize, Face)> =
-            drafts.map(|(at, draft)| (draft.action, (at, draft.face))).collect();
+        let drafts_by_action: BTreeMap<ActionIdx, (usize, Route)> =
+            drafts.map(|(idx, draft)| (draft.action, (idx, draft.route))).collect();
         for (first, then) in edges {
-            let Some(((_, face), (at, _))) = places.get(&first).zip(places.get(&then)) else {
+            let Some(((_, route), (idx, _))) =
+                drafts_by_action.get(&first).zip(drafts_by_action.get(&then))
+            else {
                 continue;
             };
             if self.cluster.actions.order(first, then, Relation::ORDERED) {
@@ -50,7 +53,7 @@ impl GraphBuilder<'_> {
                     .last_mut()
                     .into_iter()
                     .for_each(|it| it.in_graph = true);
-                self.drafts[*at].inputs.push((first, *face));
+                self.drafts[*idx].inputs.push((first, *route));
             }
         }
     }

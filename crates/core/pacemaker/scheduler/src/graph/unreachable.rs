@@ -21,15 +21,15 @@ impl GraphBuilder<'_> {
         }
         let mut dependents: BTreeMap<ActionIdx, Vec<ActionIdx>> = BTreeMap::new();
         edges().for_each(|(input, action)| dependents.entry(input).or_default().push(action));
-        while let Some((input, at)) = open.pop() {
+        while let Some((input, idx)) = open.pop() {
             let reason = format!("blocked {}", self.cluster.actions[input].key);
-            self.cluster.actions[at]
+            self.cluster.actions[idx]
                 .flags
                 .clear(ActionFlags::RUNNABLE | ActionFlags::ADDED_TO_GRAPH);
-            self.cluster.actions[at].because(Some(&reason), false);
-            self.dropped.push(at);
-            let next = dependents.remove(&at).filter(|_| !mutant::active("SCHED-40/weaken"));
-            open.extend(next.into_iter().flatten().map(|then| (at, then)));
+            self.cluster.actions[idx].because(Some(&reason), false);
+            self.dropped.push(idx);
+            let next = dependents.remove(&idx).filter(|_| !mutant::active("SCHED-40/weaken"));
+            open.extend(next.into_iter().flatten().map(|then| (idx, then)));
         }
         let all = std::mem::take(&mut self.drafts)
             .into_iter()

@@ -8,63 +8,66 @@ use pcmk_types::score::INFINITY;
 use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, Relation, Role, RscIdx};
 
 use super::environment::NotifyEnvironment;
-use super::{Notes, Whole};
+use super::{ActionPair, TaskNotifications};
 use crate::common::remote::stays_disconnected;
 
+/// Adds the environment to the actions of each primitive in `rsc`, and creates its notifications.
 pub(super) fn notify_instances(
     cluster: &mut Cluster,
     rsc: RscIdx,
-    notes: &Notes,
-    told: &NotifyEnvironment,
+    events: &TaskNotifications,
+    env: &NotifyEnvironment,
 ) {
     for child in cluster[rsc].children.clone() {
-        notify_instances(cluster, child, notes, told);
+        notify_instances(cluster, child, events, env);
     }
     if !cluster[rsc].children.is_empty() {
         return;
     }
-    for at in cluster[rsc].actions.clone() {
-        let action = &mut cluster.actions[at];
+    for idx in cluster[rsc].actions.clone() {
+        let action = &mut cluster.actions[idx];
         let changes =
             matches!(action.task, Task::Start | Task::Stop | Task::Promote | Task::Demote);
         if changes && !action.is(ActionFlags::OPTIONAL) && action.node.is_some() {
-            for (name, value) in &told.pairs {
+            for (name, value) in &env.meta {
                 action.set_meta(name, value);
             }
         }
     }
-    let nothing = match notes.task {
-        Task::Start => told.start.is_empty(),
-        Task::Promote => told.promote.is_empty(),
-        Task::Demote => told.demote.is_empty(),
-        _ => told.stop.is_empty() && has_owed_stop(cluster, notes),
+    let nothing = match events.task {
+        Task::Start => env.start.is_empty(),
+        Task::Promote => env.promote.is_empty(),
+        Task::Demote => env.demote.is_empty(),
+        _ => env.stop.is_empty() && has_owed_stop(cluster, events),
     };
     if nothing {
         return;
     }
-    if cluster[rsc].role != Role::Stopped && matches!(notes.task, Task::Stop | Task::Demote) {
-        notify_those_running(cluster, rsc, notes, told);
+    if cluster[rsc].role != Role::Stopped && matches!(events.task, Task::Stop | Task::Demote) {
+        notify_active_instance(cluster, rsc, events, env);
     }
-    if cluster[rsc].next_role != Role::Stopped && matches!(notes.task, Task::Start | Task::Promote)
+    if cluster[rsc].next_role != Role::Stopped && matches!(events.task, Task::Start | Task::Promote)
     {
-        notify_those_to_run(cluster, rsc, notes, told);
+        notify_assigned_instance(cluster, rsc, events, env);
     }
 }
 
 /// Whether the events after a stop are required although no instance stops in this transition.
-fn has_owed_stop(cluster: &Cluster, notes: &Notes) -> bool {
-    notes.before.zip(notes.after).is_some_and(|((before, _), (after, _))| {
+fn has_owed_stop(cluster: &Cluster, events: &TaskNotifications) -> bool {
+    events.pre.zip(events.post).is_some_and(|((before, _), (after, _))| {
         cluster.actions[before].is(ActionFlags::OPTIONAL)
             && !cluster.actions[after].is(ActionFlags::OPTIONAL)
             && !cluster.owed_notifications.is_empty()
     })
 }
 
-fn notify_those_running(
+/// Notifies an active instance of a stop or demotion. One that stops gets no post-stop
+/// notification, and one whose stop is implied by fencing gets none at all.
+fn notify_active_instance(
     cluster: &mut Cluster,
     rsc: RscIdx,
-    notes: &Notes,
-    told: &NotifyEnvironment,
+    events: &TaskNotifications,
+    env: &NotifyEnvironment,
 ) {
     let stop = cluster.latest_action(rsc, &Task::Stop, None);
     for node in cluster[rsc].running_on.clone() {
@@ -72,19 +75,21 @@ fn notify_those_running(
         if gone && stop.is_some_and(|stop| cluster.actions[stop].is(ActionFlags::PSEUDO)) {
             continue;
         }
-        notify_instance(cluster, rsc, node, notes.before, told);
+        notify_instance(cluster, rsc, node, events.pre, env);
         let stays = stop.is_none_or(|stop| cluster.actions[stop].is(ActionFlags::OPTIONAL));
-        if notes.task == Task::Demote || stays {
-            notify_afterwards(cluster, rsc, node, notes, told);
+        if events.task == Task::Demote || stays {
+            post_notify_instance(cluster, rsc, node, events, env);
         }
     }
 }
 
-fn notify_those_to_run(
+/// Notifies an instance of a start or promotion on its assigned node. One that starts gets no
+/// pre-start notification.
+fn notify_assigned_instance(
     cluster: &mut Cluster,
     rsc: RscIdx,
-    notes: &Notes,
-    told: &NotifyEnvironment,
+    events: &TaskNotifications,
+    env: &NotifyEnvironment,
 ) {
     let start = cluster.latest_action(rsc, &Task::Start, None);
     let connection = start
@@ -96,60 +101,62 @@ fn notify_those_to_run(
     }
     let Some(node) = cluster[rsc].assigned_node() else { return };
     let runs = start.is_none_or(|start| cluster.actions[start].is(ActionFlags::OPTIONAL));
-    if notes.task != Task::Start || runs {
-        notify_instance(cluster, rsc, node, notes.before, told);
+    if events.task != Task::Start || runs {
+        notify_instance(cluster, rsc, node, events.pre, env);
     }
-    notify_afterwards(cluster, rsc, node, notes, told);
+    post_notify_instance(cluster, rsc, node, events, env);
 }
 
+/// Creates one `notify` action between the clone's two pseudo-actions, if the node can be reached.
 fn notify_instance(
     cluster: &mut Cluster,
     rsc: RscIdx,
     node: NodeIdx,
-    notes: Option<Whole>,
-    told: &NotifyEnvironment,
+    events: Option<ActionPair>,
+    env: &NotifyEnvironment,
 ) -> Option<ActionIdx> {
-    let (tell, all_told) = notes?;
+    let (begin, confirmed) = events?;
     let is_reachable = cluster[node].online && !stays_disconnected(cluster, node);
-    if !is_reachable || !cluster.actions[tell].is(ActionFlags::RUNNABLE) {
+    if !is_reachable || !cluster.actions[begin].is(ActionFlags::RUNNABLE) {
         return None;
     }
-    let event = &cluster.actions[tell];
+    let event = &cluster.actions[begin];
     let kind = event.meta("notify_type").unwrap_or_default().to_owned();
-    let about = event.notify_operation();
+    let operation = event.notify_operation();
     let (task, meta) = (event.task.clone(), Arc::clone(&event.meta));
     let optional = event.is(ActionFlags::OPTIONAL);
-    let key = notify_key(&cluster[rsc].id, &kind, &about);
-    let note = cluster.rsc_action(rsc, &key, task, Some(node), optional);
-    let made = &mut cluster.actions[note];
-    let own = Arc::make_mut(&mut made.meta);
+    let key = notify_key(&cluster[rsc].id, &kind, &operation);
+    let notification = cluster.rsc_action(rsc, &key, task, Some(node), optional);
+    let created = &mut cluster.actions[notification];
+    let own = Arc::make_mut(&mut created.meta);
     for (name, value) in meta.iter() {
         own.entry(Arc::clone(name)).or_insert_with(|| Arc::clone(value));
     }
-    for (name, value) in &told.pairs {
-        made.set_meta(name, value);
+    for (name, value) in &env.meta {
+        created.set_meta(name, value);
     }
-    cluster.actions.order(tell, note, Relation::ORDERED);
-    cluster.actions.order(note, all_told, Relation::ORDERED);
-    Some(note)
+    cluster.actions.order(begin, notification, Relation::ORDERED);
+    cluster.actions.order(notification, confirmed, Relation::ORDERED);
+    Some(notification)
 }
 
-pub(super) fn notify_afterwards(
+/// Creates a post-notification. The instance's recurring operations wait until all are confirmed.
+pub(super) fn post_notify_instance(
     cluster: &mut Cluster,
     rsc: RscIdx,
     node: NodeIdx,
-    notes: &Notes,
-    told: &NotifyEnvironment,
+    events: &TaskNotifications,
+    env: &NotifyEnvironment,
 ) {
-    if let Some(note) = notify_instance(cluster, rsc, node, notes.after, told) {
-        cluster.actions[note].priority = INFINITY;
+    if let Some(notification) = notify_instance(cluster, rsc, node, events.post, env) {
+        cluster.actions[notification].priority = INFINITY;
     }
-    let Some((_, all_told)) = notes.after else { return };
-    for at in cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
-        let action = &cluster.actions[at];
+    let Some((_, confirmed)) = events.post else { return };
+    for idx in cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
+        let action = &cluster.actions[idx];
         let recurs = action.meta("interval").is_some_and(|interval| interval != "0");
         if recurs && action.task != Task::Cancel {
-            cluster.actions.order(all_told, at, Relation::ORDERED);
+            cluster.actions.order(confirmed, idx, Relation::ORDERED);
         }
     }
 }

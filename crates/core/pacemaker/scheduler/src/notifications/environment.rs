@@ -4,30 +4,32 @@ use pcmk_types::Task;
 use sched_model::sort::merge_sort;
 use sched_model::{ActionFlags, Cluster, NodeIdx, Role, RscIdx};
 
-use super::{Notes, require_notes};
+use super::{TaskNotifications, require_if_executed};
 use crate::common::nodes::allowed_by_name;
 
-/// Instances and where they are.
-pub(super) type Entries = Vec<(RscIdx, Option<NodeIdx>)>;
+/// Instances, each with its node.
+pub(super) type InstanceList = Vec<(RscIdx, Option<NodeIdx>)>;
 
-/// What is told: who does what where.
+/// The instances of a clone by their current role and by their scheduled action.
 #[derive(Debug, Default)]
 pub(super) struct NotifyEnvironment {
-    pub(super) active: Entries,
-    pub(super) inactive: Entries,
-    pub(super) promoted: Entries,
-    pub(super) unpromoted: Entries,
-    pub(super) start: Entries,
-    pub(super) stop: Entries,
-    pub(super) promote: Entries,
-    pub(super) demote: Entries,
+    pub(super) active: InstanceList,
+    pub(super) inactive: InstanceList,
+    pub(super) promoted: InstanceList,
+    pub(super) unpromoted: InstanceList,
+    pub(super) start: InstanceList,
+    pub(super) stop: InstanceList,
+    pub(super) promote: InstanceList,
+    pub(super) demote: InstanceList,
+    /// The resource whose allowed nodes are listed as available.
     pub(super) allowed_of: Option<RscIdx>,
-    pub(super) pairs: Vec<(&'static str, String)>,
+    /// The meta-attributes that are derived from the lists.
+    pub(super) meta: Vec<(&'static str, String)>,
 }
 
 impl NotifyEnvironment {
     /// The instances that execute a task.
-    pub(super) fn subjects(&mut self, task: &Task) -> &mut Entries {
+    pub(super) fn subjects(&mut self, task: &Task) -> &mut InstanceList {
         match task {
             Task::Stop => &mut self.stop,
             Task::Start => &mut self.start,
@@ -37,36 +39,37 @@ impl NotifyEnvironment {
     }
 }
 
-/// Words in a row; a space where there is none.
-fn words(list: &[&str]) -> String {
+/// Joins names with spaces. Upstream writes an empty list as a single space.
+fn join_or_space(list: &[&str]) -> String {
     if list.is_empty() { " ".to_owned() } else { list.join(" ") }
 }
 
-pub(super) fn collect(
+/// Lists the primitives of `rsc` by role, and with `with_actions` also by their required actions.
+pub(super) fn collect_instances(
     cluster: &Cluster,
     rsc: RscIdx,
     with_actions: bool,
-    told: &mut NotifyEnvironment,
+    env: &mut NotifyEnvironment,
 ) {
-    told.allowed_of.get_or_insert(rsc);
+    env.allowed_of.get_or_insert(rsc);
     let resource = &cluster[rsc];
     if !resource.children.is_empty() {
         for child in &resource.children {
-            collect(cluster, *child, with_actions, told);
+            collect_instances(cluster, *child, with_actions, env);
         }
         return;
     }
     let entry = (rsc, resource.running_on.first().copied());
     match resource.role {
-        Role::Stopped => told.inactive.push(entry),
-        Role::Started => told.active.push(entry),
+        Role::Stopped => env.inactive.push(entry),
+        Role::Started => env.active.push(entry),
         Role::Unpromoted => {
-            told.unpromoted.push(entry);
-            told.active.push(entry);
+            env.unpromoted.push(entry);
+            env.active.push(entry);
         }
         Role::Promoted => {
-            told.promoted.push(entry);
-            told.active.push(entry);
+            env.promoted.push(entry);
+            env.active.push(entry);
         }
         Role::Unknown => {}
     }
@@ -83,24 +86,26 @@ pub(super) fn collect(
             continue;
         }
         let list = match action.task {
-            Task::Start => &mut told.start,
-            Task::Stop => &mut told.stop,
-            Task::Promote => &mut told.promote,
-            Task::Demote => &mut told.demote,
+            Task::Start => &mut env.start,
+            Task::Stop => &mut env.stop,
+            Task::Promote => &mut env.promote,
+            Task::Demote => &mut env.demote,
             _ => continue,
         };
         list.push((rsc, Some(node)));
     }
 }
 
-pub(super) fn tell_all(
+/// Derives the meta-attributes from the lists, and requires the pseudo-actions if any instance
+/// executes the task.
+pub(super) fn finish_environment(
     cluster: &mut Cluster,
     rsc: RscIdx,
-    notes: &Notes,
-    told: &mut NotifyEnvironment,
+    events: &TaskNotifications,
+    env: &mut NotifyEnvironment,
 ) {
     let mut pairs = Vec::new();
-    let mut list = |names: &[(&'static str, Option<&'static str>)], entries: &Entries| {
+    let mut list = |names: &[(&'static str, Option<&'static str>)], entries: &InstanceList| {
         for (resource, uname) in names {
             let (resources, nodes) = entry_names(cluster, entries, uname.is_some());
             pairs.push((*resource, resources));
@@ -109,36 +114,36 @@ pub(super) fn tell_all(
             }
         }
     };
-    list(&[("notify_stop_resource", Some("notify_stop_uname"))], &told.stop);
-    list(&[("notify_start_resource", Some("notify_start_uname"))], &told.start);
-    list(&[("notify_demote_resource", Some("notify_demote_uname"))], &told.demote);
-    list(&[("notify_promote_resource", Some("notify_promote_uname"))], &told.promote);
-    list(&[("notify_active_resource", Some("notify_active_uname"))], &told.active);
+    list(&[("notify_stop_resource", Some("notify_stop_uname"))], &env.stop);
+    list(&[("notify_start_resource", Some("notify_start_uname"))], &env.start);
+    list(&[("notify_demote_resource", Some("notify_demote_uname"))], &env.demote);
+    list(&[("notify_promote_resource", Some("notify_promote_uname"))], &env.promote);
+    list(&[("notify_active_resource", Some("notify_active_uname"))], &env.active);
     let unpromoted = [
         ("notify_unpromoted_resource", Some("notify_unpromoted_uname")),
         ("notify_slave_resource", Some("notify_slave_uname")),
     ];
-    list(&unpromoted, &told.unpromoted);
+    list(&unpromoted, &env.unpromoted);
     let promoted = [
         ("notify_promoted_resource", Some("notify_promoted_uname")),
         ("notify_master_resource", Some("notify_master_uname")),
     ];
-    list(&promoted, &told.promoted);
-    list(&[("notify_inactive_resource", None)], &told.inactive);
-    let available = told.allowed_of.map(|rsc| allowed_by_name(cluster, rsc)).unwrap_or_default();
+    list(&promoted, &env.promoted);
+    list(&[("notify_inactive_resource", None)], &env.inactive);
+    let available = env.allowed_of.map(|rsc| allowed_by_name(cluster, rsc)).unwrap_or_default();
     pairs.push(("notify_available_uname", node_names(cluster, &available, false)));
     if cluster[rsc].meta("container-attribute-target") == Some("host") {
         pairs.push(("notify_all_hosts", node_names(cluster, &cluster.node_order, true)));
     }
     pairs.push(("notify_all_uname", node_names(cluster, &cluster.node_order, false)));
-    told.pairs = pairs;
-    require_notes(cluster, notes, told);
+    env.meta = pairs;
+    require_if_executed(cluster, events, env);
 }
 
-/// Names of instances, each once, and of the nodes they are on.
-fn entry_names(cluster: &Cluster, entries: &Entries, with_nodes: bool) -> (String, String) {
-    // The last found stands first before they are sorted.
-    let latest_first: Entries = entries.iter().rev().copied().collect();
+/// The sorted IDs of the instances without duplicates, and the names of their nodes.
+fn entry_names(cluster: &Cluster, entries: &InstanceList, with_nodes: bool) -> (String, String) {
+    // Upstream builds its lists in reverse, which decides the order of equal entries.
+    let latest_first: InstanceList = entries.iter().rev().copied().collect();
     let node_id = |node: Option<NodeIdx>| node.map(|node| &cluster[node].id);
     let sorted = merge_sort(&latest_first, &mut |a, b| {
         cluster[a.0].id.cmp(&cluster[b.0].id).then_with(|| match (node_id(a.1), node_id(b.1)) {
@@ -160,9 +165,10 @@ fn entry_names(cluster: &Cluster, entries: &Entries, with_nodes: bool) -> (Strin
         resources.push(id);
         nodes.extend(node.map(|node| &*cluster[node].name));
     }
-    (words(&resources), words(&nodes))
+    (join_or_space(&resources), join_or_space(&nodes))
 }
 
+/// Joins the names of nodes. With `hosts`, a guest is replaced by its host.
 fn node_names(cluster: &Cluster, nodes: &[NodeIdx], hosts: bool) -> String {
     let name = |node: &NodeIdx| {
         let host = cluster.guest_container(*node).filter(|_| hosts).and_then(|container| {
@@ -170,5 +176,5 @@ fn node_names(cluster: &Cluster, nodes: &[NodeIdx], hosts: bool) -> String {
         });
         &*cluster[host.unwrap_or(*node)].name
     };
-    words(&nodes.iter().map(name).collect::<Vec<_>>())
+    join_or_space(&nodes.iter().map(name).collect::<Vec<_>>())
 }

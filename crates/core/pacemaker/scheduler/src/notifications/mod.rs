@@ -1,4 +1,8 @@
-//! Notifications: instances of a clone are told before and after others change.
+//! Clone notifications: with `notify=true`, all instances are notified before and after any of them
+//! starts, stops, is promoted or is demoted.
+//!
+//! The actions phase creates the clone's pseudo-actions, so that they can be ordered. The `notify`
+//! actions of the instances are created with the graph, once it is known which instances change.
 
 mod delivery;
 mod environment;
@@ -12,35 +16,34 @@ use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, RscFlags, RscIdx};
 
-use self::delivery::{notify_afterwards, notify_instances};
-use self::environment::{Entries, NotifyEnvironment, collect, tell_all};
+use self::delivery::{notify_instances, post_notify_instance};
+use self::environment::{InstanceList, NotifyEnvironment, collect_instances, finish_environment};
 use self::owed::find_owed;
 use crate::common::graph_filter::belongs_in_graph;
 
-/// Notifications of one task of a clone.
+/// The pseudo-actions that notify a clone's instances of one task.
 #[derive(Debug, Clone)]
-pub(crate) struct Notes {
+pub(crate) struct TaskNotifications {
     task: Task,
-    /// Before it: the telling, and that all were told.
-    before: Option<(ActionIdx, ActionIdx)>,
-    /// After it.
-    after: Option<(ActionIdx, ActionIdx)>,
+    /// The beginning and the confirmation of the pre-notifications.
+    pre: Option<(ActionIdx, ActionIdx)>,
+    /// The beginning and the confirmation of the post-notifications.
+    post: Option<(ActionIdx, ActionIdx)>,
 }
 
-/// Notifications of all tasks of a clone.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct CloneNotes {
-    start: Option<Notes>,
-    stop: Option<Notes>,
-    promote: Option<Notes>,
-    demote: Option<Notes>,
+pub(crate) struct CloneNotifications {
+    start: Option<TaskNotifications>,
+    stop: Option<TaskNotifications>,
+    promote: Option<TaskNotifications>,
+    demote: Option<TaskNotifications>,
 }
 
-/// The first and the last of two actions of a clone.
-type Whole = (ActionIdx, ActionIdx);
+/// The pseudo-actions that mark the beginning and the completion of something.
+type ActionPair = (ActionIdx, ActionIdx);
 
-impl CloneNotes {
-    fn all(&self) -> impl Iterator<Item = &Notes> {
+impl CloneNotifications {
+    fn all(&self) -> impl Iterator<Item = &TaskNotifications> {
         [&self.start, &self.stop, &self.promote, &self.demote].into_iter().flatten()
     }
 }
@@ -48,74 +51,90 @@ impl CloneNotes {
 /// The notification pseudo-actions of all clones.
 #[derive(Debug, Default)]
 pub(crate) struct Notifications {
-    notes: BTreeMap<RscIdx, CloneNotes>,
+    by_clone: BTreeMap<RscIdx, CloneNotifications>,
 }
 
-/// When notifications are created.
 impl Notifications {
-    pub(crate) fn notify_starts_and_stops(
+    /// Creates the notification pseudo-actions around a clone's start and stop, unless they exist.
+    pub(crate) fn add_start_and_stop(
         &mut self,
         cluster: &mut Cluster,
         clone: RscIdx,
-        start: Whole,
-        stop: Whole,
+        start: ActionPair,
+        stop: ActionPair,
     ) {
-        let mut notes = self.notes.remove(&clone).unwrap_or_default();
-        if notes.start.is_none() {
-            notes.start = notes_for(cluster, clone, &Task::Start, Some(start.0), Some(start.1));
+        let mut events = self.by_clone.remove(&clone).unwrap_or_default();
+        if events.start.is_none() {
+            events.start = create_task_notifications(
+                cluster,
+                clone,
+                &Task::Start,
+                Some(start.0),
+                Some(start.1),
+            );
         }
-        if notes.stop.is_none() {
-            notes.stop = notes_for(cluster, clone, &Task::Stop, Some(stop.0), Some(stop.1));
-            order_notes(cluster, notes.stop.as_ref(), notes.start.as_ref());
+        if events.stop.is_none() {
+            events.stop =
+                create_task_notifications(cluster, clone, &Task::Stop, Some(stop.0), Some(stop.1));
+            order_notifications(cluster, events.stop.as_ref(), events.start.as_ref());
         }
-        self.notes.insert(clone, notes);
+        self.by_clone.insert(clone, events);
     }
 
-    pub(crate) fn create_promotable_actions(
+    /// Creates a clone's promote and demote pseudo-actions, and the notifications around them.
+    pub(crate) fn add_promote_and_demote(
         &mut self,
         cluster: &mut Cluster,
         clone: RscIdx,
         promoting: bool,
         demoting: bool,
     ) {
-        let mut notes = self.notes.remove(&clone).unwrap_or_default();
+        let mut events = self.by_clone.remove(&clone).unwrap_or_default();
         let promote = cluster.pseudo_action(clone, Task::Promote, !promoting, true);
         let promoted = cluster.pseudo_action(clone, Task::Promoted, !promoting, true);
         cluster.actions[promoted].priority = INFINITY;
-        if notes.promote.is_none() {
-            notes.promote =
-                notes_for(cluster, clone, &Task::Promote, Some(promote), Some(promoted));
+        if events.promote.is_none() {
+            events.promote = create_task_notifications(
+                cluster,
+                clone,
+                &Task::Promote,
+                Some(promote),
+                Some(promoted),
+            );
         }
         let demote = cluster.pseudo_action(clone, Task::Demote, !demoting, true);
         let demoted = cluster.pseudo_action(clone, Task::Demoted, !demoting, true);
         cluster.actions[demoted].priority = INFINITY;
-        if notes.demote.is_none() {
-            notes.demote = notes_for(cluster, clone, &Task::Demote, Some(demote), Some(demoted));
+        if events.demote.is_none() {
+            events.demote = create_task_notifications(
+                cluster,
+                clone,
+                &Task::Demote,
+                Some(demote),
+                Some(demoted),
+            );
             let [start, stop, promote, demote] =
-                [&notes.start, &notes.stop, &notes.promote, &notes.demote].map(Option::as_ref);
-            order_notes(cluster, stop, promote);
-            order_notes(cluster, start, promote);
-            order_notes(cluster, demote, promote);
-            order_notes(cluster, demote, start);
-            order_notes(cluster, demote, stop);
+                [&events.start, &events.stop, &events.promote, &events.demote].map(Option::as_ref);
+            order_notifications(cluster, stop, promote);
+            order_notifications(cluster, start, promote);
+            order_notifications(cluster, demote, promote);
+            order_notifications(cluster, demote, start);
+            order_notifications(cluster, demote, stop);
         }
-        self.notes.insert(clone, notes);
+        self.by_clone.insert(clone, events);
     }
-}
 
-/// What is told.
-impl Notifications {
-    /// Creates the notifications of a clone.
+    /// Creates the `notify` actions of a clone's instances.
     pub(crate) fn create_notifications(&self, cluster: &mut Cluster, clone: RscIdx) {
-        let Some(notes) = self.notes.get(&clone) else { return };
-        for notes in notes.all() {
-            let mut told = NotifyEnvironment::default();
-            collect(cluster, clone, true, &mut told);
-            if let Some(post) = notes.after.filter(|_| notes.task == Task::Start) {
-                post_after_member_starts(cluster, clone, post, &told.start);
+        let Some(events) = self.by_clone.get(&clone) else { return };
+        for events in events.all() {
+            let mut env = NotifyEnvironment::default();
+            collect_instances(cluster, clone, true, &mut env);
+            if let Some(post) = events.post.filter(|_| events.task == Task::Start) {
+                post_after_member_starts(cluster, clone, post, &env.start);
             }
-            tell_all(cluster, clone, notes, &mut told);
-            notify_instances(cluster, clone, notes, &told);
+            finish_environment(cluster, clone, events, &mut env);
+            notify_instances(cluster, clone, events, &env);
         }
     }
 
@@ -126,35 +145,40 @@ impl Notifications {
         cluster: &mut Cluster,
         claim_probes: &[ActionIdx],
     ) {
-        for (&clone, notes) in &self.notes {
-            for notes in notes.all() {
-                let (owed, mut told) =
-                    (find_owed(cluster, clone, &notes.task), NotifyEnvironment::default());
-                let Some((tell, all_told)) = notes.after.filter(|_| !owed.receivers.is_empty())
+        for (&clone, events) in &self.by_clone {
+            for events in events.all() {
+                let (owed, mut env) =
+                    (find_owed(cluster, clone, &events.task), NotifyEnvironment::default());
+                let Some((begin, confirmed)) = events.post.filter(|_| !owed.receivers.is_empty())
                 else {
                     continue;
                 };
-                collect(cluster, clone, true, &mut told);
-                if !told.subjects(&notes.task).is_empty() {
+                collect_instances(cluster, clone, true, &mut env);
+                if !env.subjects(&events.task).is_empty() {
                     continue;
                 }
-                told = NotifyEnvironment::default();
-                collect(cluster, clone, false, &mut told);
-                *told.subjects(&notes.task) = owed.subjects;
-                tell_all(cluster, clone, &Notes { before: None, ..notes.clone() }, &mut told);
-                for event in [tell, all_told] {
+                env = NotifyEnvironment::default();
+                collect_instances(cluster, clone, false, &mut env);
+                *env.subjects(&events.task) = owed.subjects;
+                finish_environment(
+                    cluster,
+                    clone,
+                    &TaskNotifications { pre: None, ..events.clone() },
+                    &mut env,
+                );
+                for event in [begin, confirmed] {
                     cluster.actions[event].flags.set(ActionFlags::RUNNABLE);
                 }
                 for (rsc, node) in owed.receivers {
-                    notify_afterwards(cluster, rsc, node, notes, &told);
+                    post_notify_instance(cluster, rsc, node, events, &env);
                 }
                 // The graph omits the clone's event if no instance can execute the task now.
                 let mut firsts = [claim_probes, &owed.repeated_starts].concat();
-                firsts.retain(|at| {
-                    cluster.actions[*at].rsc.is_some_and(|it| cluster.is_inside(it, clone))
-                        && belongs_in_graph(cluster, *at)
+                firsts.retain(|idx| {
+                    cluster.actions[*idx].rsc.is_some_and(|it| cluster.is_inside(it, clone))
+                        && belongs_in_graph(cluster, *idx)
                 });
-                for then in cluster.actions[tell].after.clone() {
+                for then in cluster.actions[begin].after.clone() {
                     for first in &firsts {
                         cluster.actions.order(*first, then.action, Relation::ORDERED);
                     }
@@ -166,92 +190,99 @@ impl Notifications {
     /// [SCHED-33] Requires the events around a stop or demotion that an order has caused. The graph
     /// omits an input that is still optional, so this cannot wait for the clone's turn.
     pub(crate) fn require_stop_notifications(&self, cluster: &mut Cluster) {
-        for (&clone, notes) in &self.notes {
+        for (&clone, events) in &self.by_clone {
             let is_skipped = mutant::active("SCHED-33/remove")
-                || mutant::active("SCHED-33/weaken") && notes.promote.is_some();
-            for notes in notes.stop.iter().chain(&notes.demote).filter(|_| !is_skipped) {
-                let mut told = NotifyEnvironment::default();
-                collect(cluster, clone, true, &mut told);
-                require_notes(cluster, notes, &mut told);
+                || mutant::active("SCHED-33/weaken") && events.promote.is_some();
+            for events in events.stop.iter().chain(&events.demote).filter(|_| !is_skipped) {
+                let mut env = NotifyEnvironment::default();
+                collect_instances(cluster, clone, true, &mut env);
+                require_if_executed(cluster, events, &mut env);
             }
         }
     }
 }
 
-/// All are told of the end of one before they are told of the beginning of another.
-fn order_notes(cluster: &mut Cluster, first: Option<&Notes>, then: Option<&Notes>) {
-    let first = first.and_then(|notes| notes.after);
-    let then = then.and_then(|notes| notes.before);
+/// The post-notifications of `first` are confirmed before the pre-notifications of `then` begin.
+fn order_notifications(
+    cluster: &mut Cluster,
+    first: Option<&TaskNotifications>,
+    then: Option<&TaskNotifications>,
+) {
+    let first = first.and_then(|events| events.post);
+    let then = then.and_then(|events| events.pre);
     if let (Some((_, done)), Some((before, _))) = (first, then) {
         cluster.actions.order(done, before, Relation::ORDERED);
     }
 }
 
-fn notes_for(
+/// Creates the pre-notification pseudo-actions before `action`, and the post-notification ones
+/// after `complete`. `None` if the resource has no notifications.
+fn create_task_notifications(
     cluster: &mut Cluster,
     rsc: RscIdx,
     task: &Task,
     action: Option<ActionIdx>,
     complete: Option<ActionIdx>,
-) -> Option<Notes> {
+) -> Option<TaskNotifications> {
     if !cluster[rsc].is(RscFlags::NOTIFY) {
         return None;
     }
-    let mut notes = Notes { task: task.clone(), before: None, after: None };
+    let mut events = TaskNotifications { task: task.clone(), pre: None, post: None };
     if let Some(action) = action {
-        let tell = note_event(cluster, rsc, action, Task::Notify, "pre");
-        let told = note_event(cluster, rsc, action, Task::Notified, "confirmed-pre");
-        for note in [tell, told] {
-            let note = &mut cluster.actions[note];
-            note.flags.set(ActionFlags::RUNNABLE);
-            note.set_meta("notify_type", "pre");
-            note.set_meta("notify_operation", task.as_str());
+        let begin = create_pseudo_action(cluster, rsc, action, Task::Notify, "pre");
+        let confirmed = create_pseudo_action(cluster, rsc, action, Task::Notified, "confirmed-pre");
+        for notification in [begin, confirmed] {
+            let notification = &mut cluster.actions[notification];
+            notification.flags.set(ActionFlags::RUNNABLE);
+            notification.set_meta("notify_type", "pre");
+            notification.set_meta("notify_operation", task.as_str());
         }
-        cluster.actions.order(tell, told, Relation::ORDERED);
-        cluster.actions.order(told, action, Relation::ORDERED);
-        notes.before = Some((tell, told));
+        cluster.actions.order(begin, confirmed, Relation::ORDERED);
+        cluster.actions.order(confirmed, action, Relation::ORDERED);
+        events.pre = Some((begin, confirmed));
     }
     if let Some(complete) = complete {
-        let tell = note_event(cluster, rsc, complete, Task::Notify, "post");
-        let told = note_event(cluster, rsc, complete, Task::Notified, "confirmed-post");
+        let begin = create_pseudo_action(cluster, rsc, complete, Task::Notify, "post");
+        let confirmed =
+            create_pseudo_action(cluster, rsc, complete, Task::Notified, "confirmed-post");
         let runnable = cluster.actions[complete].is(ActionFlags::RUNNABLE);
-        for note in [tell, told] {
-            let note = &mut cluster.actions[note];
-            note.priority = INFINITY;
+        for notification in [begin, confirmed] {
+            let notification = &mut cluster.actions[notification];
+            notification.priority = INFINITY;
             if runnable {
-                note.flags.set(ActionFlags::RUNNABLE);
+                notification.flags.set(ActionFlags::RUNNABLE);
             } else {
-                note.flags.clear(ActionFlags::RUNNABLE);
+                notification.flags.clear(ActionFlags::RUNNABLE);
             }
-            note.set_meta("notify_type", "post");
-            note.set_meta("notify_operation", task.as_str());
+            notification.set_meta("notify_type", "post");
+            notification.set_meta("notify_operation", task.as_str());
         }
-        cluster.actions.order(complete, tell, Relation::FIRST_IMPLIES_THEN);
-        cluster.actions.order(tell, told, Relation::FIRST_IMPLIES_THEN);
-        notes.after = Some((tell, told));
+        cluster.actions.order(complete, begin, Relation::FIRST_IMPLIES_THEN);
+        cluster.actions.order(begin, confirmed, Relation::FIRST_IMPLIES_THEN);
+        events.post = Some((begin, confirmed));
     }
-    if let (Some((_, told)), Some((tell, _))) = (notes.before, notes.after) {
-        cluster.actions.order(told, tell, Relation::ORDERED);
+    if let (Some((_, confirmed)), Some((begin, _))) = (events.pre, events.post) {
+        cluster.actions.order(confirmed, begin, Relation::ORDERED);
     }
-    Some(notes)
+    Some(events)
 }
 
-fn note_event(
+fn create_pseudo_action(
     cluster: &mut Cluster,
     rsc: RscIdx,
     action: ActionIdx,
     task: Task,
     kind: &str,
 ) -> ActionIdx {
-    let about = cluster.actions[action].task.clone();
+    let operation = cluster.actions[action].task.clone();
     let optional = cluster.actions[action].is(ActionFlags::OPTIONAL);
-    let key = notify_key(&cluster[rsc].id, kind, &about);
-    let note = cluster.rsc_action(rsc, &key, task, None, optional);
-    let made = &mut cluster.actions[note];
-    made.flags.set(ActionFlags::PSEUDO);
-    made.set_meta("notify_key_type", kind);
-    made.set_meta("notify_key_operation", about.as_str());
-    note
+    let key = notify_key(&cluster[rsc].id, kind, &operation);
+    let notification = cluster.rsc_action(rsc, &key, task, None, optional);
+    let created = &mut cluster.actions[notification];
+    created.flags.set(ActionFlags::PSEUDO);
+    created.set_meta("notify_key_type", kind);
+    created.set_meta("notify_key_operation", operation.as_str());
+    notification
 }
 
 /// [SCHED-56] A group that starts only in part has no `running` event, and neither has a clone
@@ -259,8 +290,8 @@ fn note_event(
 fn post_after_member_starts(
     cluster: &mut Cluster,
     clone: RscIdx,
-    (tell, all): Whole,
-    started: &Entries,
+    (begin, confirmed): ActionPair,
+    started: &InstanceList,
 ) {
     let members = started.iter().filter(|(rsc, _)| cluster[*rsc].parent != Some(clone));
     let starts = members.filter_map(|(rsc, node)| cluster.latest_action(*rsc, &Task::Start, *node));
@@ -269,41 +300,49 @@ fn post_after_member_starts(
         return;
     }
     for start in starts {
-        cluster.actions.order(start, tell, Relation::ORDERED);
+        cluster.actions.order(start, begin, Relation::ORDERED);
     }
-    for at in 0..cluster.actions[tell].before.len() {
-        if !cluster.actions[cluster.actions[tell].before[at].action].is(ActionFlags::RUNNABLE) {
-            cluster.actions[tell].before[at].how = Relation::NONE;
+    for idx in 0..cluster.actions[begin].before.len() {
+        if !cluster.actions[cluster.actions[begin].before[idx].action].is(ActionFlags::RUNNABLE) {
+            cluster.actions[begin].before[idx].how = Relation::NONE;
         }
     }
-    for event in [tell, all] {
+    for event in [begin, confirmed] {
         cluster.actions[event].flags.set(ActionFlags::RUNNABLE);
     }
 }
 
-/// Instances are told of a stop that a fencing stands for.
+/// Notifies the other instances of a stop that is implied by fencing.
 pub(crate) fn notify_after_fencing(
     cluster: &mut Cluster,
     stop: ActionIdx,
     rsc: RscIdx,
     fencing: ActionIdx,
 ) {
-    let Some(notes) = notes_for(cluster, rsc, &Task::Stop, None, Some(fencing)) else { return };
-    let mut told = NotifyEnvironment::default();
-    collect(cluster, rsc, false, &mut told);
-    told.pairs.push(("notify_stop_resource", cluster[rsc].id.to_string()));
+    let Some(events) = create_task_notifications(cluster, rsc, &Task::Stop, None, Some(fencing))
+    else {
+        return;
+    };
+    let mut env = NotifyEnvironment::default();
+    collect_instances(cluster, rsc, false, &mut env);
+    env.meta.push(("notify_stop_resource", cluster[rsc].id.to_string()));
     if let Some(node) = cluster.actions[stop].node {
-        told.pairs.push(("notify_stop_uname", cluster[node].name.to_string()));
+        env.meta.push(("notify_stop_uname", cluster[node].name.to_string()));
     }
     let outer = cluster.uber_parent(rsc);
-    notify_instances(cluster, outer, &notes, &told);
+    notify_instances(cluster, outer, &events, &env);
 }
 
-fn require_notes(cluster: &mut Cluster, notes: &Notes, told: &mut NotifyEnvironment) {
-    if !told.subjects(&notes.task).is_empty() {
-        for (tell, all) in [notes.before, notes.after].into_iter().flatten() {
-            cluster.actions[tell].flags.clear(ActionFlags::OPTIONAL);
-            cluster.actions[all].flags.clear(ActionFlags::OPTIONAL);
+/// Makes the pseudo-actions required if any instance executes their task.
+fn require_if_executed(
+    cluster: &mut Cluster,
+    events: &TaskNotifications,
+    env: &mut NotifyEnvironment,
+) {
+    if !env.subjects(&events.task).is_empty() {
+        for (begin, confirmed) in [events.pre, events.post].into_iter().flatten() {
+            cluster.actions[begin].flags.clear(ActionFlags::OPTIONAL);
+            cluster.actions[confirmed].flags.clear(ActionFlags::OPTIONAL);
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::common::graph_filter::belongs_in_graph;
 
 /// The post-notification that instances of one clone are owed for one task.
 #[derive(Debug, Default)]
-pub(super) struct Owed {
+pub(super) struct OwedNotifications {
     /// The instances that are waiting, with their nodes.
     pub(super) receivers: Vec<(RscIdx, NodeIdx)>,
     /// The instances on which the task has taken effect, with their nodes.
@@ -20,8 +20,9 @@ pub(super) struct Owed {
     pub(super) repeated_starts: Vec<ActionIdx>,
 }
 
-pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> Owed {
-    let mut owed = Owed::default();
+/// Finds the instances whose history records that they wait for the post-notification of a task.
+pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNotifications {
+    let mut owed = OwedNotifications::default();
     let is_missed = mutant::active("CLAIM-10/remove")
         || mutant::active("CLAIM-10/weaken") && *task != Task::Promote;
     if cluster.owed_notifications.is_empty() || is_missed {
@@ -51,7 +52,7 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> Owed {
         owed.subjects.extend(subjects.map(|it| (it, Some(node))));
     }
     if owed.subjects.is_empty() {
-        return Owed::default();
+        return OwedNotifications::default();
     }
     for &rsc in instances.iter().filter(|_| *task == Task::Start) {
         let is_pending = cluster[rsc].pending_task.as_ref() == Some(task);

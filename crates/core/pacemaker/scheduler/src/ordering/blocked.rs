@@ -1,4 +1,4 @@
-//! What cannot start blocks what must be with it.
+//! Blocks the actions that depend on an unrunnable start or promotion.
 
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
@@ -9,9 +9,9 @@ use super::Orderer;
 use crate::common::graph_filter::belongs_in_graph;
 use crate::constraints::ColocationLists;
 
-/// A search for dependents to block. Each member of a group or clone would repeat it.
+/// Identifies a search for dependents to block, which each member of a group or clone would repeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Blocking {
+pub(crate) struct BlockingSearch {
     primary: RscIdx,
     starts: bool,
     /// The number of actions and of their changes before the search.
@@ -19,9 +19,10 @@ pub(crate) struct Blocking {
 }
 
 impl Orderer<'_> {
-    /// Blocks what is colocated with a resource that cannot start, or be promoted.
-    pub(super) fn block_colocation_dependents(&mut self, at: ActionIdx) {
-        let action = &self.cluster.actions[at];
+    /// If this start or promotion is unrunnable, blocks the mandatory colocation dependents of its
+    /// top-level resource. A group or clone blocks them only if all of its children are blocked.
+    pub(super) fn block_colocation_dependents(&mut self, idx: ActionIdx) {
+        let action = &self.cluster.actions[idx];
         let starts = action.task == Task::Start;
         if action.is(ActionFlags::RUNNABLE) || (!starts && action.task != Task::Promote) {
             return;
@@ -32,7 +33,7 @@ impl Orderer<'_> {
         let outer = self.cluster.uber_parent(reason);
         let rsc = self.cluster[outer].parent.unwrap_or(outer);
         let version = (self.cluster.actions.len(), self.cluster.actions.changes().len());
-        let blocking = Blocking { primary: rsc, starts, version };
+        let blocking = BlockingSearch { primary: rsc, starts, version };
         if self.cluster.actions.tracks_changes()
             && self.last_blocking.replace(blocking) == Some(blocking)
         {
@@ -53,7 +54,7 @@ impl Orderer<'_> {
             }
             let promotes = colocation.dependent_role == Role::Promoted;
             let blocked = if promotes { Task::Promote } else { Task::Start };
-            self.block(colocation.dependent, &blocked, reason);
+            self.block_task(colocation.dependent, &blocked, reason);
         }
     }
 
@@ -84,20 +85,22 @@ impl Orderer<'_> {
         }
     }
 
-    fn block(&mut self, rsc: RscIdx, task: &Task, reason: RscIdx) {
-        for at in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
-            let action = &self.cluster.actions[at];
+    /// Makes a task of a resource and its children unrunnable because of a colocation with
+    /// `reason`.
+    fn block_task(&mut self, rsc: RscIdx, task: &Task, reason: RscIdx) {
+        for idx in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
+            let action = &self.cluster.actions[idx];
             if action.is(ActionFlags::RUNNABLE) && action.task == *task {
                 let text = format!("colocation with {}", self.cluster[reason].id);
-                let action = &mut self.cluster.actions[at];
+                let action = &mut self.cluster.actions[idx];
                 action.flags.clear(ActionFlags::RUNNABLE);
                 action.because(Some(&text), false);
-                self.block_colocation_dependents(at);
-                self.update_for_orderings(at);
+                self.block_colocation_dependents(idx);
+                self.update_for_orderings(idx);
             }
         }
         for child in self.cluster[rsc].children.clone() {
-            self.block(child, task, reason);
+            self.block_task(child, task, reason);
         }
     }
 }

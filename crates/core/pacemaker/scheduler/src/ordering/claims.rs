@@ -8,8 +8,8 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, RscIdx};
 use super::inputs_through;
 use crate::common::graph_filter::belongs_in_graph;
 
-/// These are the resource's own actions, and the starts and promotions that take its role for
-/// granted.
+/// The actions that wait are the resource's own, and the starts and promotions that take its role
+/// for granted.
 pub(super) fn order_after_claim_probes(cluster: &mut Cluster, claim_probes: &[ActionIdx]) {
     let mut probes: BTreeMap<RscIdx, Vec<ActionIdx>> = BTreeMap::new();
     for probe in claim_probes.iter().copied().filter(|it| belongs_in_graph(cluster, *it)) {

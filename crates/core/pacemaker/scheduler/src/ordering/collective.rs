@@ -1,4 +1,4 @@
-//! Relations of what is made of others: flags summed up, and relations handed down.
+//! Passes an ordering of a group, clone or bundle on to its members and instances.
 
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
@@ -8,12 +8,12 @@ use sched_model::{
 };
 
 use super::flags::{action_flags, task_of_instance};
-use super::{Changed, Orderer};
+use super::{ChangedEnds, Orderer};
 use crate::assignment::primitive::force_stop;
 use crate::common::resources::{compatible_instance, has_instances, instances_of};
 
-/// Groups.
 impl Orderer<'_> {
+    /// Applies a relation to a group's action, and to the same task of each member.
     fn update_group_ordered(
         &mut self,
         first: ActionIdx,
@@ -21,29 +21,29 @@ impl Orderer<'_> {
         node: Option<NodeIdx>,
         flags: ActionFlags,
         filter: ActionFlags,
-        how: Relation,
-    ) -> Changed {
-        let mut changed = self.update_own_ordered(first, then, flags, filter, how);
+        relation: Relation,
+    ) -> ChangedEnds {
+        let mut changed = self.update_own_ordered(first, then, flags, filter, relation);
         let Some(rsc) = self.cluster.actions[then].rsc else { return changed };
         // A mere ordering changes no flag.
-        let is_done = how == Relation::ORDERED
+        let is_done = relation == Relation::ORDERED
             || (self.cluster[rsc].kind() == Kind::Group
-                && !self.tallies.member_tally(self.cluster, rsc, then, None).shares_task);
+                && !self.tallies.tally(self.cluster, rsc, then, None).shares_task);
         if is_done {
             return changed;
         }
         let task = self.cluster.actions[then].task.clone();
         for member in self.cluster[rsc].children.clone() {
             if let Some(found) = self.cluster.latest_action(member, &task, node) {
-                changed.add(self.update_ordered(member, first, found, node, flags, filter, how));
+                changed
+                    .add(self.update_ordered(member, first, found, node, flags, filter, relation));
             }
         }
         changed
     }
-}
 
-/// Clones and bundles.
-impl Orderer<'_> {
+    /// Applies a relation to the action of a clone or bundle, and to the same task of each
+    /// instance.
     fn update_instances_ordered(
         &mut self,
         first: ActionIdx,
@@ -51,14 +51,14 @@ impl Orderer<'_> {
         node: Option<NodeIdx>,
         flags: ActionFlags,
         filter: ActionFlags,
-        how: Relation,
-    ) -> Changed {
-        let Some(rsc) = self.cluster.actions[then].rsc else { return Changed::default() };
+        relation: Relation,
+    ) -> ChangedEnds {
+        let Some(rsc) = self.cluster.actions[then].rsc else { return ChangedEnds::default() };
         if let Some(first_rsc) = self.interleaves(first, then, rsc) {
-            return self.update_interleaved(first, then, (first_rsc, rsc), node, filter, how);
+            return self.update_interleaved(first, then, (first_rsc, rsc), node, filter, relation);
         }
         let instances = instances_of(self.cluster, rsc);
-        let mut changed = self.update_own_ordered(first, then, flags, filter, how);
+        let mut changed = self.update_own_ordered(first, then, flags, filter, relation);
         let task = self.cluster.actions[then].task.clone();
         for instance in instances {
             let Some(found) = self.cluster.latest_action(instance, &task, node) else { continue };
@@ -67,7 +67,7 @@ impl Orderer<'_> {
             {
                 continue;
             }
-            let more = self.update_ordered(instance, first, found, node, flags, filter, how);
+            let more = self.update_ordered(instance, first, found, node, flags, filter, relation);
             if more.then {
                 self.update_all_after(found);
             }
@@ -76,7 +76,8 @@ impl Orderer<'_> {
         changed
     }
 
-    /// Whether instances are related one by one; the other resource, if so.
+    /// Returns the resource of `first` if the two actions are ordered instance by instance. The
+    /// dependent's `interleave` decides, and for a stop or demotion the dependent comes first.
     fn interleaves(&self, first: ActionIdx, then: ActionIdx, then_rsc: RscIdx) -> Option<RscIdx> {
         let first_rsc = self.cluster.actions[first].rsc?;
         if first_rsc == then_rsc
@@ -87,10 +88,12 @@ impl Orderer<'_> {
         }
         let key = &self.cluster.actions[then].key;
         let down = key.ends_with("_stop_0") || key.ends_with("_demote_0");
-        let asked = if down { first_rsc } else { then_rsc };
-        is_true(self.cluster[asked].meta("interleave")).then_some(first_rsc)
+        let dependent = if down { first_rsc } else { then_rsc };
+        is_true(self.cluster[dependent].meta("interleave")).then_some(first_rsc)
     }
 
+    /// Orders each instance of `then_rsc` after its partner on the same node. If a mandatory
+    /// ordering finds no partner, the instance is taken off its node.
     fn update_interleaved(
         &mut self,
         first: ActionIdx,
@@ -98,45 +101,25 @@ impl Orderer<'_> {
         (first_rsc, then_rsc): (RscIdx, RscIdx),
         node: Option<NodeIdx>,
         filter: ActionFlags,
-        how: Relation,
-    ) -> Changed {
-        let mut changed = Changed::default();
+        relation: Relation,
+    ) -> ChangedEnds {
+        let mut changed = ChangedEnds::default();
         let first_task = task_of_instance(self.cluster, first);
         let key = &self.cluster.actions[first].key;
         let current = key.ends_with("_stopped_0") || key.ends_with("_demoted_0");
         let then_task = self.cluster.actions[then].task.clone();
-        let whole_first = self.cluster.actions[first].task.clone();
+        let collective_task = self.cluster.actions[first].task.clone();
         for then_instance in instances_of(self.cluster, then_rsc) {
             let paired =
                 compatible_instance(self.cluster, then_instance, first_rsc, Role::Unknown, current);
             let Some(first_instance) = paired else {
                 let binds = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::FIRST_IMPLIES_THEN;
-                let assigned = self.cluster.location(then_instance, Whence::Assigned);
-                if !current && how.any(binds) && force_stop(self.cluster, then_instance) {
-                    self.unpaired.extend(
-                        assigned.map(|node| (then_instance, node, (first_rsc, Role::Started))),
-                    );
-                    self.cluster.because(|cluster| {
-                        let (first, then) = (&cluster[first_rsc].id, &cluster[then_rsc].id);
-                        let text = format!(
-                            "{then} is interleaved after {first}, which has no instance on its node"
-                        );
-                        Cause::new("order", text).of(cluster, first_rsc).of(cluster, then_rsc)
-                    });
-                    self.cluster.reports.info("unassign_if_mandatory", || {
-                        format!(
-                            "Inhibiting {} from being active because there is no {} instance to \
-                             interleave",
-                            self.cluster[then_instance].id, self.cluster[first_rsc].id
-                        )
-                    });
-                    self.cluster.refuse(then_instance);
-                    (self.tracked_inputs, self.last_blocking) = Default::default();
-                    changed.then = true;
+                if !current && relation.any(binds) {
+                    changed.then |= self.stop_unpaired(then_instance, first_rsc, then_rsc);
                 }
                 continue;
             };
-            let in_container = !matches!(whole_first, Task::Stop | Task::Stopped);
+            let in_container = !matches!(collective_task, Task::Stop | Task::Stopped);
             let Some(one) = self.instance_action(first_instance, &first_task, node, in_container)
             else {
                 continue;
@@ -147,15 +130,58 @@ impl Orderer<'_> {
             else {
                 continue;
             };
-            if self.cluster.actions.order(one, two, how) {
-                changed.add(Changed { first: true, then: true });
+            if self.cluster.actions.order(one, two, relation) {
+                changed.add(ChangedEnds { first: true, then: true });
             }
             let flags = action_flags(self.cluster, self.tallies, first_instance, one, node);
-            changed.add(self.update_ordered(then_instance, one, two, node, flags, filter, how));
+            changed.add(self.update_ordered(
+                then_instance,
+                one,
+                two,
+                node,
+                flags,
+                filter,
+                relation,
+            ));
         }
         changed
     }
 
+    /// Takes an instance of `then_rsc` off its node because `first_rsc` has no instance there.
+    /// Returns whether it had a node.
+    fn stop_unpaired(
+        &mut self,
+        then_instance: RscIdx,
+        first_rsc: RscIdx,
+        then_rsc: RscIdx,
+    ) -> bool {
+        let assigned = self.cluster.location(then_instance, Whence::Assigned);
+        if !force_stop(self.cluster, then_instance) {
+            return false;
+        }
+        self.unpaired
+            .extend(assigned.map(|node| (then_instance, node, (first_rsc, Role::Started))));
+        self.cluster.because(|cluster| {
+            let (first, then) = (&cluster[first_rsc].id, &cluster[then_rsc].id);
+            let text =
+                format!("{then} is interleaved after {first}, which has no instance on its node");
+            Cause::new("order", text).of(cluster, first_rsc).of(cluster, then_rsc)
+        });
+        self.cluster.reports.info("unassign_if_mandatory", || {
+            format!(
+                "Inhibiting {} from being active because there is no {} instance to \
+                             interleave",
+                self.cluster[then_instance].id, self.cluster[first_rsc].id
+            )
+        });
+        self.cluster.refuse(then_instance);
+        // The cached evaluations assume that no assignment changes.
+        (self.tracked_inputs, self.last_blocking) = Default::default();
+        true
+    }
+
+    /// An instance's action for a task. With `in_container`, a container stands for the primitive
+    /// in it.
     fn instance_action(
         &self,
         instance: RscIdx,
@@ -174,7 +200,10 @@ impl Orderer<'_> {
         }
     }
 
-    /// Draws from one of two related actions what it means for the other.
+    /// Applies one relation to two actions, as the kind of `rsc` requires.
+    ///
+    /// `flags` are the effective flags of `first`, and `filter` selects the flags that may change.
+    /// `node` limits the effect on members and instances to those on one node.
     #[expect(clippy::too_many_arguments, reason = "what the relation is looked at with")]
     pub(super) fn update_ordered(
         &mut self,
@@ -184,13 +213,13 @@ impl Orderer<'_> {
         node: Option<NodeIdx>,
         flags: ActionFlags,
         filter: ActionFlags,
-        how: Relation,
-    ) -> Changed {
+        relation: Relation,
+    ) -> ChangedEnds {
         match self.cluster[rsc].kind() {
-            Kind::Primitive => self.update_own_ordered(first, then, flags, filter, how),
-            Kind::Group => self.update_group_ordered(first, then, node, flags, filter, how),
+            Kind::Primitive => self.update_own_ordered(first, then, flags, filter, relation),
+            Kind::Group => self.update_group_ordered(first, then, node, flags, filter, relation),
             Kind::Clone | Kind::Bundle => {
-                self.update_instances_ordered(first, then, node, flags, filter, how)
+                self.update_instances_ordered(first, then, node, flags, filter, relation)
             }
         }
     }

@@ -58,15 +58,16 @@ fn omitted_promotion(cluster: &Cluster, demote: ActionIdx) -> Option<ActionIdx> 
     }
     cluster
         .latest_action(rsc, &Task::Promote, action.node)
-        .filter(|at| cluster.actions[*at].is(OPTIONAL))
+        .filter(|idx| cluster.actions[*idx].is(OPTIONAL))
 }
 
+/// Whether any primitive in `rsc` is active and has no required stop.
 pub(super) fn stays_active(cluster: &Cluster, rsc: RscIdx) -> bool {
     if cluster[rsc].kind() != Kind::Primitive {
         return cluster[rsc].children.iter().any(|child| stays_active(cluster, *child));
     }
     let stop = cluster.latest_action(rsc, &Task::Stop, None);
-    !cluster[rsc].running_on.is_empty() && stop.is_some_and(|at| cluster.actions[at].is(OPTIONAL))
+    !cluster[rsc].running_on.is_empty() && stop.is_some_and(|idx| cluster.actions[idx].is(OPTIONAL))
 }
 
 /// [SCHED-17] Whether a stop or demotion is ordered after another that is unrunnable only

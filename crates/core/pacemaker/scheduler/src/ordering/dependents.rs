@@ -16,7 +16,7 @@ use super::migration::cancel_migration;
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::remote::stays_disconnected;
 use crate::common::resources::{has_instances, instances_of, is_fully_managed};
-use crate::constraints::{End, Orderings};
+use crate::constraints::{Endpoint, Orderings};
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
 
@@ -31,7 +31,7 @@ fn role_ended_by(task: &Task) -> Option<Role> {
     }
 }
 
-fn resource_and_role(end: &End) -> Option<(RscIdx, Role)> {
+fn resource_and_role(end: &Endpoint) -> Option<(RscIdx, Role)> {
     end.rsc.zip(role_ended_by(end.task.as_ref()?))
 }
 
@@ -99,7 +99,7 @@ fn gains_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
     let task = if role == Role::Promoted { Task::Promote } else { Task::Start };
     cluster
         .latest_action(rsc, &task, None)
-        .is_some_and(|at| cluster.actions[at].is(RUNNABLE) && !cluster.actions[at].is(OPTIONAL))
+        .is_some_and(|idx| cluster.actions[idx].is(RUNNABLE) && !cluster.actions[idx].is(OPTIONAL))
 }
 
 /// The active primitives of a resource that currently have at least this role.
@@ -117,8 +117,8 @@ fn primitives_in_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Vec<RscIdx>
 fn loses_role(cluster: &Cluster, rsc: RscIdx, role: Role, node: Option<NodeIdx>) -> bool {
     let task = if role == Role::Promoted { Task::Demote } else { Task::Stop };
     let goes_down = |member: &RscIdx| {
-        cluster.latest_action(*member, &task, None).is_some_and(|at| {
-            let flags = cluster.actions[at].flags;
+        cluster.latest_action(*member, &task, None).is_some_and(|idx| {
+            let flags = cluster.actions[idx].flags;
             flags.has(RUNNABLE) && !flags.any(OPTIONAL | ActionFlags::MIGRATABLE)
         })
     };
@@ -146,9 +146,9 @@ fn require_demotion(cluster: &mut Cluster, rsc: RscIdx) -> bool {
     require(cluster, rsc, &Task::Promote);
     require_role_events(cluster, rsc);
     // A demotion cancels the instance's recurring operations.
-    for at in cluster[rsc].actions.clone() {
-        if cluster.actions[at].is_recurring() && cluster.actions[at].expected_rc == Some("8") {
-            cluster.actions.set_flag(at, OPTIONAL, false);
+    for idx in cluster[rsc].actions.clone() {
+        if cluster.actions[idx].is_recurring() && cluster.actions[idx].expected_rc == Some("8") {
+            cluster.actions.set_flag(idx, OPTIONAL, false);
         }
     }
     true
@@ -157,9 +157,9 @@ fn require_demotion(cluster: &mut Cluster, rsc: RscIdx) -> bool {
 /// Requires an action, and returns whether it was optional.
 fn require(cluster: &mut Cluster, rsc: RscIdx, task: &Task) -> bool {
     let found = cluster.latest_action(rsc, task, None);
-    let Some(at) = found.filter(|at| cluster.actions[*at].is(OPTIONAL)) else { return false };
-    cluster.actions.set_flag(at, OPTIONAL, false);
-    cluster.actions[at].because(Some("a mandatory order"), false);
+    let Some(idx) = found.filter(|idx| cluster.actions[*idx].is(OPTIONAL)) else { return false };
+    cluster.actions.set_flag(idx, OPTIONAL, false);
+    cluster.actions[idx].because(Some("a mandatory order"), false);
     true
 }
 
@@ -175,11 +175,11 @@ pub(super) fn skip_unreachable_dependents(cluster: &mut Cluster) {
         {
             continue;
         }
-        for at in 0..cluster.actions[then].before.len() {
-            let input = cluster.actions[then].before[at];
+        for idx in 0..cluster.actions[then].before.len() {
+            let input = cluster.actions[then].before[idx];
             if input.how.has(Relation::THEN_IMPLIES_FIRST) && is_unreachable(cluster, input.action)
             {
-                cluster.actions[then].before[at].how = Relation::NONE;
+                cluster.actions[then].before[idx].how = Relation::NONE;
                 inherit_inputs(cluster, input.action, then);
             }
         }
@@ -187,9 +187,9 @@ pub(super) fn skip_unreachable_dependents(cluster: &mut Cluster) {
 }
 
 /// Whether a stop or demotion is unrunnable, and has nothing to do on an online node.
-fn is_unreachable(cluster: &Cluster, at: ActionIdx) -> bool {
-    let action = &cluster.actions[at];
-    let Some((rsc, role)) = action.rsc.zip(role_ended_by(&task_of_instance(cluster, at))) else {
+fn is_unreachable(cluster: &Cluster, idx: ActionIdx) -> bool {
+    let action = &cluster.actions[idx];
+    let Some((rsc, role)) = action.rsc.zip(role_ended_by(&task_of_instance(cluster, idx))) else {
         return false;
     };
     let is_away = |node: &NodeIdx| !cluster[*node].online || stays_disconnected(cluster, *node);
@@ -206,8 +206,8 @@ fn waits_for(cluster: &Cluster, action: ActionIdx, other: ActionIdx) -> bool {
 /// Orders `then` after the runnable actions that `skipped` would have waited for.
 fn inherit_inputs(cluster: &mut Cluster, skipped: ActionIdx, then: ActionIdx) {
     let (mut open, mut seen) = (vec![skipped], BTreeSet::from([skipped, then]));
-    while let Some(at) = open.pop() {
-        for input in cluster.actions[at].before.clone() {
+    while let Some(idx) = open.pop() {
+        for input in cluster.actions[idx].before.clone() {
             if input.how.is_none() || !seen.insert(input.action) {
                 continue;
             }

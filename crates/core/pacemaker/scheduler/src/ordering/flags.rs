@@ -5,13 +5,14 @@ use pcmk_types::key::split_op_key;
 use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, NodeIdx, RscIdx};
 
 use super::members::MemberTallies;
-use crate::common::resources::{atomic_task, instances_of};
+use crate::common::resources::{instances_of, member_task};
 
-/// What is true of a group's or clone's action if it is of all in it.
-const ALL: ActionFlags =
+/// The flags of a pseudo-action until a member's action clears one of them.
+const INITIAL_FLAGS: ActionFlags =
     ActionFlags::OPTIONAL.with(ActionFlags::RUNNABLE).with(ActionFlags::PSEUDO);
 
-/// The flags of an action, summed up where its resource is made of others.
+/// The effective flags of an action. For a group, clone or bundle they are derived from the
+/// members, optionally only from those on `node`, and the action's own flags are updated too.
 pub(crate) fn action_flags(
     cluster: &mut Cluster,
     tallies: &mut MemberTallies,
@@ -30,6 +31,7 @@ pub(crate) fn action_flags(
     }
 }
 
+/// A group's action is required if that of any member is, and runnable only if those of all are.
 fn group_action_flags(
     cluster: &mut Cluster,
     tallies: &mut MemberTallies,
@@ -37,8 +39,8 @@ fn group_action_flags(
     action: ActionIdx,
     node: Option<NodeIdx>,
 ) -> ActionFlags {
-    let (mut flags, members) = (ALL, tallies.member_tally(cluster, rsc, action, node));
-    let task = atomic_task(&cluster.actions[action].task, true);
+    let (mut flags, members) = (INITIAL_FLAGS, tallies.tally(cluster, rsc, action, node));
+    let task = member_task(&cluster.actions[action].task, true);
     if members.required > 0 {
         flags.clear(ActionFlags::OPTIONAL);
         cluster.actions.set_flag(action, ActionFlags::OPTIONAL, false);
@@ -53,6 +55,7 @@ fn group_action_flags(
     flags
 }
 
+/// Role changes and notifications concern a bundle's primitive, and all other tasks its containers.
 fn bundle_action_flags(
     cluster: &mut Cluster,
     tallies: &mut MemberTallies,
@@ -61,7 +64,7 @@ fn bundle_action_flags(
     node: Option<NodeIdx>,
 ) -> ActionFlags {
     if let Some(inner) = cluster.bundled_resource(rsc) {
-        let task = atomic_task(&cluster.actions[action].task, false);
+        let task = member_task(&cluster.actions[action].task, false);
         let of_inner = [
             Task::NoAction,
             Task::Notify,
@@ -80,6 +83,7 @@ fn bundle_action_flags(
     collective_action_flags(cluster, tallies, action, &containers, node)
 }
 
+/// The action of a clone or bundle is required if that of any instance is, and likewise runnable.
 fn collective_action_flags(
     cluster: &mut Cluster,
     tallies: &mut MemberTallies,
@@ -89,7 +93,7 @@ fn collective_action_flags(
 ) -> ActionFlags {
     let mut any_runnable = false;
     let task = task_of_instance(cluster, action);
-    let mut flags = ALL;
+    let mut flags = INITIAL_FLAGS;
     for instance in instances.iter().copied() {
         let primitive = cluster[instance].kind() == Kind::Primitive;
         let on = node.filter(|_| primitive);
@@ -110,7 +114,7 @@ fn collective_action_flags(
     flags
 }
 
-/// The task of an instance that an action of the whole is about.
+/// The task of an instance that corresponds to an action of its clone or bundle.
 pub(super) fn task_of_instance(cluster: &Cluster, action: ActionIdx) -> Task {
     let action = &cluster.actions[action];
     let Some(rsc) = action.rsc else { return Task::NoAction };
@@ -119,11 +123,11 @@ pub(super) fn task_of_instance(cluster: &Cluster, action: ActionIdx) -> Task {
     let notifies =
         [Task::Notify, Task::Notified].iter().any(|name| action.task.eq_ignore_case(name));
     if !notifies {
-        return atomic_task(&action.task, primitive);
+        return member_task(&action.task, primitive);
     }
     let about = split_op_key(&action.key).and_then(|(_, task, _)| {
-        let at = task.find("_notify_")?;
-        Some(&task[at + "_notify_".len()..])
+        let idx = task.find("_notify_")?;
+        Some(&task[idx + "_notify_".len()..])
     });
-    about.map_or(Task::NoAction, |about| atomic_task(&about.into(), primitive))
+    about.map_or(Task::NoAction, |about| member_task(&about.into(), primitive))
 }

@@ -11,11 +11,12 @@ use super::inputs_through;
 /// The held actions, each with the index of its hold in the planner's verdict.
 pub(crate) type HeldActions = BTreeMap<ActionIdx, usize>;
 
+/// Makes the required actions that a hold covers unrunnable.
 pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions) {
     for (index, hold) in cluster.verdict.holds.clone().iter().enumerate() {
         let needed = needed_to_connect(cluster, &hold.node);
-        for at in cluster.actions.latest_first().filter(|at| !needed.contains(at)) {
-            let action = &cluster.actions[at];
+        for idx in cluster.actions.latest_first().filter(|idx| !needed.contains(idx)) {
+            let action = &cluster.actions[idx];
             let is_due = action.is(ActionFlags::RUNNABLE)
                 && !action.flags.any(ActionFlags::OPTIONAL | ActionFlags::PSEUDO);
             let rsc = action.rsc.filter(|rsc| is_due && cluster[*rsc].is(RscFlags::MANAGED));
@@ -28,22 +29,22 @@ pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions)
                 action.task, cluster[rsc].id
             );
             cluster.reports.remark("apply_holds", text);
-            cluster.actions[at].flags.clear(ActionFlags::RUNNABLE);
-            cluster.actions[at].because(Some(&format!("unknown state of {}", hold.node)), true);
-            held_actions.insert(at, index);
+            cluster.actions[idx].flags.clear(ActionFlags::RUNNABLE);
+            cluster.actions[idx].because(Some(&format!("unknown state of {}", hold.node)), true);
+            held_actions.insert(idx, index);
         }
     }
 }
 
 /// [PLAN-1] Lists the starts that wait for a probe on a member without a controller as held.
 pub(super) fn name_missing_probes(cluster: &mut Cluster, held_actions: &mut HeldActions) {
-    let is_blocked = |cluster: &Cluster, at: ActionIdx| {
-        !cluster.actions[at].flags.any(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
+    let is_blocked = |cluster: &Cluster, idx: ActionIdx| {
+        !cluster.actions[idx].flags.any(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
     };
     for node in cluster.node_order.clone() {
-        let is_missing = |at: &ActionIdx| {
-            let action = &cluster.actions[*at];
-            action.node == Some(node) && action.task == Task::Monitor && is_blocked(cluster, *at)
+        let is_missing = |idx: &ActionIdx| {
+            let action = &cluster.actions[*idx];
+            action.node == Some(node) && action.task == Task::Monitor && is_blocked(cluster, *idx)
         };
         let is_idle = cluster.verdict.idle_nodes.contains(&*cluster[node].name);
         if !cluster.verdict.is_planned || !cluster[node].pending || cluster[node].unclean || is_idle
@@ -51,20 +52,20 @@ pub(super) fn name_missing_probes(cluster: &mut Cluster, held_actions: &mut Held
             continue;
         }
         let probed = cluster.actions.latest_first().filter(is_missing);
-        let probed = probed.filter_map(|at| cluster.actions[at].rsc);
+        let probed = probed.filter_map(|idx| cluster.actions[idx].rsc);
         let probed = Selection::Only(probed.map(|it| cluster[it].def.id.to_string()).collect());
         let hold = Hold::for_unknown_member(Held::Start, probed, &cluster[node].name);
-        let is_held = |at: &ActionIdx| {
-            let action = &cluster.actions[*at];
+        let is_held = |idx: &ActionIdx| {
+            let action = &cluster.actions[*idx];
             let rsc = action.rsc.filter(|rsc| cluster[*rsc].running_on.is_empty());
-            is_blocked(cluster, *at)
+            is_blocked(cluster, *idx)
                 && rsc.is_some_and(|rsc| {
                     cluster[rsc].assigned.is_some() && hold.covers(&action.task, &cluster[rsc].id)
                 })
         };
-        for at in cluster.actions.latest_first().filter(is_held).collect::<Vec<_>>() {
+        for idx in cluster.actions.latest_first().filter(is_held).collect::<Vec<_>>() {
             let index = cluster.verdict.holds.len();
-            held_actions.entry(at).or_insert(index);
+            held_actions.entry(idx).or_insert(index);
         }
         cluster.verdict.holds.push(hold);
     }

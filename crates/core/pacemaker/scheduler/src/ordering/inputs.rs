@@ -35,7 +35,7 @@ impl TrackedInputs {
         if changes.len() > actions[then].before.len() || changes.contains(&then) {
             return false;
         }
-        self.outdated.extend(changes.iter().filter_map(|at| self.positions.get(at)).flatten());
+        self.outdated.extend(changes.iter().filter_map(|idx| self.positions.get(idx)).flatten());
         self.changes_seen += changes.len();
         true
     }
@@ -65,7 +65,8 @@ impl Orderer<'_> {
         next
     }
 
-    /// A group hands the inputs of its start or stop down to its members, so these are not tracked.
+    /// `None` unless the action completes a task of a large group. A group passes the inputs of its
+    /// start or stop on to its members, so these are not tracked.
     fn tally_if_tracked(&mut self, then: ActionIdx) -> Option<MemberTally> {
         let action = &self.cluster.actions[then];
         let group = action.rsc.filter(|rsc| {
@@ -74,8 +75,7 @@ impl Orderer<'_> {
                 && self.cluster[*rsc].kind() == Kind::Group
                 && self.cluster[*rsc].children.len() >= MANY_INPUTS
         })?;
-        Some(self.tallies.member_tally(self.cluster, group, then, None))
-            .filter(|tally| !tally.shares_task)
+        Some(self.tallies.tally(self.cluster, group, then, None)).filter(|tally| !tally.shares_task)
     }
 
     fn all_inputs(&self, then: ActionIdx) -> TrackedInputs {

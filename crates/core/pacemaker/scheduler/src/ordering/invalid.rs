@@ -1,4 +1,4 @@
-//! Relations that cannot be kept.
+//! Disables the edges that could never be satisfied.
 
 use pcmk_types::Task;
 use sched_model::{ActionIdx, Cluster, NodeIdx, Relation, RscIdx};
@@ -7,20 +7,22 @@ use crate::common::graph_filter::has_loop;
 
 pub(super) fn disable_invalid_orderings(cluster: &mut Cluster) {
     for action in cluster.actions.latest_first() {
-        for at in (0..cluster.actions[action].before.len()).rev() {
-            if is_invalid(cluster, action, at) {
-                cluster.actions[action].before[at].how = Relation::NONE;
+        for idx in (0..cluster.actions[action].before.len()).rev() {
+            if is_invalid(cluster, action, idx) {
+                cluster.actions[action].before[idx].how = Relation::NONE;
             }
         }
     }
 }
 
-fn is_invalid(cluster: &mut Cluster, action: ActionIdx, at: usize) -> bool {
-    let input = cluster.actions[action].before[at];
+/// An edge is invalid if it orders a container after an action on its own guest node, or if a
+/// migration would wait for itself through the stops that free its target's capacity.
+fn is_invalid(cluster: &mut Cluster, action: ActionIdx, idx: usize) -> bool {
+    let input = cluster.actions[action].before[idx];
     let rsc = cluster.actions[action].rsc;
     let other = &cluster.actions[input.action];
     let between = (other.rsc, rsc);
-    // What counts is the connection, also where the configuration calls the node a member.
+    // The connection identifies a guest, even if the configuration lists the node as a member.
     let container = |node: NodeIdx| cluster[cluster[node].connection?].container;
     let own_guest = |rsc: RscIdx| {
         !cluster[rsc].fillers.is_empty() && other.node.and_then(container) == Some(rsc)
@@ -39,5 +41,5 @@ fn is_invalid(cluster: &mut Cluster, action: ActionIdx, at: usize) -> bool {
     input.how == Relation::IF_ON_SAME_NODE_OR_TARGET
         && rsc.is_some()
         && cluster.actions[action].task == Task::MigrateTo
-        && has_loop(cluster, action, action, at)
+        && has_loop(cluster, action, action, idx)
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, RscIdx};
 
-use crate::common::resources::atomic_task;
+use crate::common::resources::member_task;
 
 /// The members' actions that one action of their group stands for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub(super) struct MemberTally {
     pub(super) unrunnable: i32,
     /// Some member lacks the action, and it is neither a stop nor a demotion.
     pub(super) is_incomplete: bool,
-    /// Some member has an action with the very task of the group's action.
+    /// Some member has an action with the same task as the group's action.
     pub(super) shares_task: bool,
 }
 
@@ -50,9 +50,10 @@ pub(crate) struct MemberTallies {
 const LARGE_GROUP: usize = 4;
 
 impl MemberTallies {
-    pub(super) fn member_tally(
+    /// Counts the members' actions for an action of their group, from the cache where possible.
+    pub(super) fn tally(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &Cluster,
         group: RscIdx,
         action: ActionIdx,
         node: Option<NodeIdx>,
@@ -61,20 +62,21 @@ impl MemberTallies {
         if node.is_some() || !is_large || !cluster.actions.tracks_changes() {
             return read_members(cluster, group, action, node, |_, _| {});
         }
-        self.update_tallies(cluster);
+        self.catch_up(cluster);
         if let Some(tally) = self.by_group_action.get(&action) {
             return *tally;
         }
         let mut counted = std::mem::take(&mut self.counted);
-        let tally = read_members(cluster, group, action, None, |found, how| {
-            counted.entry(found).or_default().push((action, how));
+        let tally = read_members(cluster, group, action, None, |found, counted_as| {
+            counted.entry(found).or_default().push((action, counted_as));
         });
         self.counted = counted;
         self.by_group_action.insert(action, tally);
         tally
     }
 
-    fn update_tallies(&mut self, cluster: &mut Cluster) {
+    /// Applies the changes of actions since the last call to the cached tallies.
+    fn catch_up(&mut self, cluster: &Cluster) {
         let actions = &cluster.actions;
         let unseen = &actions.changes()[self.changes_seen..];
         if self.actions != actions.len() {
@@ -86,6 +88,10 @@ impl MemberTallies {
             for (group_action, old) in self.counted.get_mut(&touched).into_iter().flatten() {
                 let tally = self.by_group_action.entry(*group_action).or_default();
                 tally.count(*old, -1);
+                debug_assert!(
+                    tally.required >= 0 && tally.unrunnable >= 0,
+                    "it was counted before"
+                );
                 old.flags = flags;
                 tally.count(*old, 1);
             }
@@ -101,18 +107,18 @@ fn read_members(
     mut on_found: impl FnMut(ActionIdx, CountedAction),
 ) -> MemberTally {
     let (task, mut tally) = (&cluster.actions[action].task, MemberTally::default());
-    let member_task = atomic_task(task, true);
+    let member_task = member_task(task, true);
     for member in &cluster[group].children {
         tally.shares_task =
             tally.shares_task || cluster.latest_action(*member, task, node).is_some();
         match cluster.latest_action(*member, &member_task, node) {
             Some(found) => {
-                let how = CountedAction {
+                let counted_as = CountedAction {
                     flags: cluster.actions[found].flags,
                     can_block: !tally.is_incomplete,
                 };
-                tally.count(how, 1);
-                on_found(found, how);
+                tally.count(counted_as, 1);
+                on_found(found, counted_as);
             }
             None => tally.is_incomplete = !matches!(member_task, Task::Stop | Task::Demote),
         }

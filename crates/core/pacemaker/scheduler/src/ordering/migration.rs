@@ -9,14 +9,15 @@ use crate::common::graph_filter::{belongs_in_graph, has_loop};
 /// [SCHED-27] Replaces a migration that would wait for itself with a stop and a start. Returns
 /// whether there was one. The orders must then be evaluated again.
 pub(super) fn cancel_looping_migration(cluster: &mut Cluster) -> bool {
-    for at in cluster.actions.latest_first() {
-        let action = &cluster.actions[at];
+    for idx in cluster.actions.latest_first() {
+        let action = &cluster.actions[idx];
         let Some(rsc) = action.rsc.filter(|_| action.task == Task::MigrateTo) else { continue };
         let is_missed = mutant::active("SCHED-27/remove")
             || mutant::active("SCHED-27/weaken") && cluster[rsc].parent.is_none();
         if !is_missed
-            && belongs_in_graph(cluster, at)
-            && (0..cluster.actions[at].before.len()).any(|input| has_loop(cluster, at, at, input))
+            && belongs_in_graph(cluster, idx)
+            && (0..cluster.actions[idx].before.len())
+                .any(|input| has_loop(cluster, idx, idx, input))
             && cancel_migration(cluster, rsc)
         {
             return true;
@@ -25,9 +26,9 @@ pub(super) fn cancel_looping_migration(cluster: &mut Cluster) -> bool {
     false
 }
 
-/// Returns whether the resource was to migrate. The orders then make its start and stop real.
+/// Returns whether the resource was to migrate. The orderings then make its start and stop real.
 pub(super) fn cancel_migration(cluster: &mut Cluster, rsc: RscIdx) -> bool {
     let start = cluster.latest_action(rsc, &Task::Start, cluster[rsc].assigned_node());
-    let start = start.filter(|at| cluster.actions[*at].is(ActionFlags::MIGRATABLE));
-    start.inspect(|at| cluster.actions.set_flag(*at, ActionFlags::MIGRATABLE, false)).is_some()
+    let start = start.filter(|idx| cluster.actions[*idx].is(ActionFlags::MIGRATABLE));
+    start.inspect(|idx| cluster.actions.set_flag(*idx, ActionFlags::MIGRATABLE, false)).is_some()
 }

@@ -1,10 +1,9 @@
-//! Ordering: orders are applied to the actions that were made, and what each action
-//! means for those related to it is worked out.
+//! Applies the orderings to the actions.
 //!
-//! An action has three questions to answer: can it be run, is it needed, is it replaced
-//! by a migration. Each relation carries answers from one end to the other
-//! ([`Plan::update_for_orderings`]); what has changed is looked at again, until nothing
-//! changes.
+//! Each ordering becomes edges between actions. An edge carries three flags from one end to the
+//! other: whether an action is optional, runnable, and replaced by a migration. An action whose
+//! flags change is evaluated again with its neighbours ([`Orderer::update_for_orderings`]), until
+//! nothing changes.
 
 mod blocked;
 mod claims;
@@ -27,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sched_model::{ActionIdx, Cluster};
 
-use self::blocked::Blocking;
+use self::blocked::BlockingSearch;
 use self::claims::order_after_claim_probes;
 use self::clearing::order_clearing_after_stops;
 use self::demotion::require_promotions_after_restarts;
@@ -39,22 +38,19 @@ use self::members::MemberTallies;
 use self::migration::cancel_looping_migration;
 use self::pending::order_after_pending_starts;
 use self::probes::order_probes;
-use self::resolve::apply_order;
+use self::resolve::resolve_ordering;
 use crate::actions::recurring::{UnpromotedOp, monitor_blocked_promotions};
 use crate::constraints::{Colocations, Constraints, Orderings};
-use crate::exclusions::Blocked;
+use crate::exclusions::BlockedAssignment;
 
-/// Which ends of a relation have changed.
+/// Which of the two actions of an edge have changed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Changed {
-    /// The first.
+pub(crate) struct ChangedEnds {
     pub(crate) first: bool,
-    /// The second.
     pub(crate) then: bool,
 }
 
-impl Changed {
-    /// Adds what else has changed.
+impl ChangedEnds {
     pub(crate) fn add(&mut self, other: Self) {
         self.first |= other.first;
         self.then |= other.then;
@@ -65,7 +61,7 @@ impl Changed {
 pub(crate) struct OrderingOutcome {
     pub(crate) held_actions: HeldActions,
     /// The instances that an interleaved ordering has taken off their nodes.
-    pub(crate) unpaired: Vec<Blocked>,
+    pub(crate) unpaired: Vec<BlockedAssignment>,
 }
 
 /// Turns the orderings into edges between actions, and decides which actions are required and runnable.
@@ -79,7 +75,7 @@ pub(crate) fn apply_orderings(
     let Constraints { colocations, orderings, .. } = constraints;
     let mut held_actions = HeldActions::new();
     for order in orderings.iter() {
-        apply_order(cluster, order);
+        resolve_ordering(cluster, order);
     }
     order_clearing_after_stops(cluster);
     apply_holds(cluster, &mut held_actions);
@@ -123,11 +119,12 @@ struct Orderer<'a> {
     colocations: &'a Colocations,
     orderings: &'a Orderings,
     tracked_inputs: BTreeMap<ActionIdx, TrackedInputs>,
-    last_blocking: Option<Blocking>,
-    unpaired: Vec<Blocked>,
+    last_blocking: Option<BlockingSearch>,
+    unpaired: Vec<BlockedAssignment>,
 }
 
 impl Orderer<'_> {
+    /// Propagates flags until the rules SCHED-16 and SCHED-18 require no further action.
     fn evaluate_orders(&mut self) {
         loop {
             for action in self.cluster.actions.latest_first() {
@@ -141,14 +138,14 @@ impl Orderer<'_> {
         }
     }
 
-    /// The results that are kept to save time rely on the record of changes, and end with it.
+    /// Starts or stops the recording of changed actions, and drops the caches that rely on it.
     fn track_changes(&mut self, is_on: bool) {
         self.cluster.actions.track_changes(is_on);
         (*self.tallies, self.tracked_inputs, self.last_blocking) = Default::default();
     }
 }
 
-/// The inputs of an action, and those of each input that `is_passed` selects.
+/// The inputs of an action, and recursively those of each input that `is_passed` selects.
 fn inputs_through(
     cluster: &Cluster,
     then: ActionIdx,

@@ -1,11 +1,11 @@
-//! Probes come before what depends on what they find.
+//! Orders probes before the actions that their results could make unnecessary or wrong.
 
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use sched_model::{ActionFlags, ActionIdx, Cluster, Kind, Relation, Role, RscIdx};
 
 use crate::common::resources::{compatible_instance, has_instances};
-use crate::constraints::{End, Order, Orderings};
+use crate::constraints::{ActionOrdering, Endpoint, Orderings};
 
 pub(super) fn order_probes(cluster: &mut Cluster, orderings: &Orderings) {
     let restarts = actions_that_lead_to_restarts(cluster);
@@ -17,12 +17,12 @@ pub(super) fn order_probes(cluster: &mut Cluster, orderings: &Orderings) {
     }
 }
 
-/// For each action, whether [`Plan::order_before_restart`] can find anything from there.
-/// Without this, each probe of a long chain would walk the rest of it in vain.
+/// For each action, whether [`order_before_restart`] can find anything from there. Without this,
+/// each probe of a long chain would walk the rest of it in vain.
 fn actions_that_lead_to_restarts(cluster: &mut Cluster) -> Vec<bool> {
     let mut leads = vec![false; cluster.actions.len()];
     let all = cluster.actions.latest_first();
-    let mut open: Vec<_> = all.filter(|at| !inverse_actions(cluster, *at).is_empty()).collect();
+    let mut open: Vec<_> = all.filter(|idx| !inverse_actions(cluster, *idx).is_empty()).collect();
     while let Some(action) = open.pop() {
         if !std::mem::replace(&mut leads[action.at()], true) {
             open.extend(cluster.actions[action].before.iter().map(|edge| edge.action));
@@ -52,8 +52,8 @@ fn order_probes_before_starts(cluster: &mut Cluster, rsc: RscIdx, restarts: &[bo
     }
     for probe in cluster.actions_for(rsc, &Task::Monitor, None) {
         let precedes_stops = !awaits_unfencing(cluster, probe);
-        for at in (0..cluster.actions[probe].after.len()).rev() {
-            let after = cluster.actions[probe].after[at];
+        for idx in (0..cluster.actions[probe].after.len()).rev() {
+            let after = cluster.actions[probe].after[idx];
             order_before_instances(cluster, probe, after.action, after.how);
             if !precedes_stops || !restarts[after.action.at()] {
                 continue;
@@ -67,38 +67,40 @@ fn order_probes_before_starts(cluster: &mut Cluster, rsc: RscIdx, restarts: &[bo
     }
 }
 
-/// A probe that cannot be run blocks the starts of its clone's instances.
+/// An unrunnable probe blocks the starts of its clone's inactive instances.
 fn order_before_instances(
     cluster: &mut Cluster,
     probe: ActionIdx,
     after: ActionIdx,
-    how: Relation,
+    relation: Relation,
 ) {
     let (Some(clone), Some(own)) = (cluster.actions[after].rsc, cluster.actions[probe].rsc) else {
         return;
     };
     if cluster[clone].kind() <= Kind::Group
         || cluster.actions[probe].is(ActionFlags::RUNNABLE)
-        || how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+        || relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
         || cluster.uber_parent(own) != clone
         || cluster.actions[after].task != Task::Start
     {
         return;
     }
-    for at in (0..cluster.actions[after].after.len()).rev() {
-        let then = cluster.actions[after].after[at].action;
+    for idx in (0..cluster.actions[after].after.len()).rev() {
+        let then = cluster.actions[after].after[idx].action;
         let Some(rsc) = cluster.actions[then].rsc else { continue };
         if cluster[rsc].running_on.is_empty()
             && cluster.uber_parent(rsc) == clone
             && cluster.actions[then].task == Task::Start
         {
-            let how = Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS;
-            cluster.actions.order(probe, then, how);
+            let relation = Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS;
+            cluster.actions.order(probe, then, relation);
         }
     }
 }
 
-/// What is restarted because of what a probe finds is stopped after the probe.
+/// Orders a probe before the stops and demotions that `after` implies, directly or indirectly. The
+/// probe may find the resource active, and then its dependents need not restart. `passed` collects
+/// the visited actions, whose marks the caller clears.
 fn order_before_restart(
     cluster: &mut Cluster,
     probe: ActionIdx,
@@ -127,44 +129,48 @@ fn order_before_restart(
     {
         interleaved = Some(compatible_instance(cluster, probed, rsc, Role::Unknown, false));
     }
-    for at in (0..cluster.actions[after].after.len()).rev() {
-        let next = cluster.actions[after].after[at];
+    for idx in (0..cluster.actions[after].after.len()).rev() {
+        let next = cluster.actions[after].after[idx];
         let implies = next.how.has(Relation::FIRST_IMPLIES_THEN);
-        if implies || is_own_part(cluster, probed, rsc, next.action, interleaved) {
+        if implies || is_followed_member(cluster, probed, rsc, next.action, interleaved) {
             order_before_restart(cluster, probe, next.action, passed);
         }
     }
 }
 
-/// Whether an action is one of the parts of what another is about as a whole.
-fn is_own_part(
+/// Whether the search continues from a group or clone to an action of one of its children. In an
+/// interleaved clone, only the partner of the probed instance counts.
+fn is_followed_member(
     cluster: &Cluster,
     probed: RscIdx,
-    whole: Option<RscIdx>,
-    part: ActionIdx,
+    collective: Option<RscIdx>,
+    member: ActionIdx,
     interleaved: Option<Option<RscIdx>>,
 ) -> bool {
-    let (Some(whole), Some(part)) = (whole, cluster.actions[part].rsc) else { return false };
-    if cluster[whole].kind() < Kind::Group
-        || cluster[probed].parent == Some(whole)
-        || cluster[part].kind() > Kind::Group
-        || cluster[part].parent != Some(whole)
+    let (Some(collective), Some(member)) = (collective, cluster.actions[member].rsc) else {
+        return false;
+    };
+    if cluster[collective].kind() < Kind::Group
+        || cluster[probed].parent == Some(collective)
+        || cluster[member].kind() > Kind::Group
+        || cluster[member].parent != Some(collective)
     {
         return false;
     }
     match interleaved {
-        Some(paired) => paired == Some(part),
+        Some(paired) => paired == Some(member),
         None => true,
     }
 }
 
-/// What comes after a stop comes after the probes of what is stopped.
-fn order_probes_before_stops(cluster: &mut Cluster, order: &Order) {
+/// An action that is ordered after a resource's stop also waits for that resource's probes, which
+/// may show that a stop is needed.
+fn order_probes_before_stops(cluster: &mut Cluster, order: &ActionOrdering) {
     let (Some(first_rsc), then_rsc) = (order.first.rsc, order.then.rsc) else { return };
-    if order.how.is_none() || Some(first_rsc) == then_rsc {
+    if order.relation.is_none() || Some(first_rsc) == then_rsc {
         return;
     }
-    let stops = |end: &End| end.task == Some(Task::Stop);
+    let stops = |end: &Endpoint| end.task == Some(Task::Stop);
     if order.then.task.is_none() || !stops(&order.first) {
         return;
     }
@@ -172,16 +178,16 @@ fn order_probes_before_stops(cluster: &mut Cluster, order: &Order) {
     if in_it && stops(&order.then) {
         return;
     }
-    let mut how = Relation::ORDERED;
+    let mut relation = Relation::ORDERED;
     for kept in [Relation::IF_FIRST_UNMIGRATABLE, Relation::IF_ON_SAME_NODE] {
-        if order.how.has(kept) {
-            how.set(kept);
+        if order.relation.has(kept) {
+            relation.set(kept);
         }
     }
-    if order.how == Relation::IF_REQUIRED_ON_SAME_NODE
-        || order.how == Relation::IF_ON_SAME_NODE_OR_TARGET
+    if order.relation == Relation::IF_REQUIRED_ON_SAME_NODE
+        || order.relation == Relation::IF_ON_SAME_NODE_OR_TARGET
     {
-        how = order.how;
+        relation = order.relation;
     }
     let mut probes = cluster.actions_for(first_rsc, &Task::Monitor, None);
     probes.retain(|probe| !awaits_unfencing(cluster, *probe));
@@ -196,7 +202,7 @@ fn order_probes_before_stops(cluster: &mut Cluster, order: &Order) {
     for probe in probes {
         for then in thens.iter().copied() {
             if waits_for_probe(cluster, probe, then) {
-                cluster.actions.order(probe, then, how);
+                cluster.actions.order(probe, then, relation);
             }
         }
     }
@@ -213,6 +219,7 @@ fn awaits_unfencing(cluster: &Cluster, probe: ActionIdx) -> bool {
         })
 }
 
+/// The unfencing of the probe's node and the shutdown of another node do not wait for a probe.
 fn waits_for_probe(cluster: &Cluster, probe: ActionIdx, then: ActionIdx) -> bool {
     let (probe, then) = (&cluster.actions[probe], &cluster.actions[then]);
     let same = probe.node.is_some() && probe.node == then.node;

@@ -3,25 +3,25 @@
 use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, Cluster, Relation, Role, RscIdx};
 
-use crate::constraints::{End, Order};
+use crate::constraints::{ActionOrdering, Endpoint};
 
-pub(super) fn apply_order(cluster: &mut Cluster, order: &Order) {
+pub(super) fn resolve_ordering(cluster: &mut Cluster, order: &ActionOrdering) {
     if let Some(rsc) = order.first.rsc {
         order_from(cluster, rsc, order);
     } else if let Some(rsc) = order.then.rsc {
         order_to(cluster, order.first.action, rsc, order);
     } else if let (Some(first), Some(then)) = (order.first.action, order.then.action) {
-        cluster.actions.order(first, then, order.how);
+        cluster.actions.order(first, then, order.relation);
     }
 }
 
-/// The actions that one end of an order means.
-fn actions_meant(cluster: &mut Cluster, rsc: RscIdx, end: &End) -> Vec<ActionIdx> {
+/// The existing actions that one side of an ordering refers to.
+fn actions_of_endpoint(cluster: &mut Cluster, rsc: RscIdx, end: &Endpoint) -> Vec<ActionIdx> {
     match (end.action, &end.task) {
         (Some(action), _) => vec![action],
         (None, Some(task)) => {
             let found = cluster.actions_for(rsc, task, None);
-            // Histories are deleted by actions of either name.
+            // Both `lrm_delete` and `delete` remove a resource's history.
             let is_short = found.is_empty() && *task == Task::LrmDelete;
             if is_short { cluster.actions_for(rsc, &Task::Delete, None) } else { found }
         }
@@ -29,10 +29,11 @@ fn actions_meant(cluster: &mut Cluster, rsc: RscIdx, end: &End) -> Vec<ActionIdx
     }
 }
 
-fn order_from(cluster: &mut Cluster, rsc: RscIdx, order: &Order) {
-    let mut firsts = actions_meant(cluster, rsc, &order.first);
+/// Resolves an ordering whose first side belongs to `rsc`.
+fn order_from(cluster: &mut Cluster, rsc: RscIdx, order: &ActionOrdering) {
+    let mut firsts = actions_of_endpoint(cluster, rsc, &order.first);
     if firsts.is_empty() && order.then.rsc != Some(rsc) {
-        firsts.extend(first_to_be(cluster, rsc, order.first.task.as_ref()));
+        firsts.extend(create_missing_first(cluster, rsc, order.first.task.as_ref()));
     }
     let then_rsc = match (order.then.rsc, order.then.action) {
         (Some(rsc), _) => Some(rsc),
@@ -43,15 +44,20 @@ fn order_from(cluster: &mut Cluster, rsc: RscIdx, order: &Order) {
         match (then_rsc, order.then.action) {
             (Some(rsc), _) => order_to(cluster, Some(first), rsc, order),
             (None, Some(then)) => {
-                cluster.actions.order(first, then, order.how);
+                cluster.actions.order(first, then, order.relation);
             }
             (None, None) => {}
         }
     }
 }
 
-/// An action that was not made yet; made, unless the resource is where it leads.
-fn first_to_be(cluster: &mut Cluster, rsc: RscIdx, task: Option<&Task>) -> Option<ActionIdx> {
+/// Creates an optional action for a first side that has none, unless the resource already has the
+/// role that the stop or demotion would lead to.
+fn create_missing_first(
+    cluster: &mut Cluster,
+    rsc: RscIdx,
+    task: Option<&Task>,
+) -> Option<ActionIdx> {
     let task = task?;
     let role = cluster.state(rsc, true);
     if (role == Role::Stopped && *task == Task::Stop)
@@ -62,11 +68,13 @@ fn first_to_be(cluster: &mut Cluster, rsc: RscIdx, task: Option<&Task>) -> Optio
     Some(cluster.task_action(rsc, task.clone(), None, true))
 }
 
-fn order_to(cluster: &mut Cluster, first: Option<ActionIdx>, rsc: RscIdx, order: &Order) {
-    let thens = actions_meant(cluster, rsc, &order.then);
-    let mut how = order.how;
+/// Orders `first` before the actions of `rsc` that the ordering names. Without `first`, the actions
+/// that it would imply become unrunnable.
+fn order_to(cluster: &mut Cluster, first: Option<ActionIdx>, rsc: RscIdx, order: &ActionOrdering) {
+    let thens = actions_of_endpoint(cluster, rsc, &order.then);
+    let mut relation = order.relation;
     let Some(first) = first else {
-        if how.has(Relation::FIRST_IMPLIES_THEN) {
+        if relation.has(Relation::FIRST_IMPLIES_THEN) {
             for then in thens {
                 cluster.actions[then].flags.clear(ActionFlags::RUNNABLE);
             }
@@ -75,9 +83,9 @@ fn order_to(cluster: &mut Cluster, first: Option<ActionIdx>, rsc: RscIdx, order:
     };
     let action = &cluster.actions[first];
     if action.rsc == Some(rsc) && action.is(ActionFlags::MIGRATION_ABORT) {
-        how.clear(Relation::FIRST_IMPLIES_THEN);
+        relation.clear(Relation::FIRST_IMPLIES_THEN);
     }
     for then in thens {
-        cluster.actions.order(first, then, how);
+        cluster.actions.order(first, then, relation);
     }
 }

@@ -1,4 +1,4 @@
-//! What one end of a relation means for the other.
+//! Propagates the optional, runnable and migratable flags along the edges between actions.
 
 use pcmk_types::Task;
 use pcmk_types::key::{notify_key, op_key, parse_op_key};
@@ -8,7 +8,7 @@ use sched_model::{
 
 use super::demotion::is_already_satisfied;
 use super::flags::action_flags;
-use super::{Changed, Orderer};
+use super::{ChangedEnds, Orderer};
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
 
@@ -16,35 +16,36 @@ const RUNNABLE: ActionFlags = ActionFlags::RUNNABLE;
 
 const MIGRATABLE: ActionFlags = ActionFlags::MIGRATABLE;
 
-/// A relation that is looked at: its ends, and what is known of the first.
+/// An edge that is being evaluated, with the effective flags of its actions.
 #[derive(Debug, Clone, Copy)]
-struct Pair {
+struct Edge {
     first: ActionIdx,
     then: ActionIdx,
     first_flags: ActionFlags,
     then_flags: ActionFlags,
-    /// The relation's place among those before the second.
-    at: usize,
+    /// The edge's position in the `before` list of `then`.
+    position: usize,
 }
 
 impl Orderer<'_> {
-    /// Works out what all that comes before an action means for it, and for them.
+    /// Evaluates the inputs of an action, and recursively the neighbours of each action that
+    /// changes.
     pub(super) fn update_for_orderings(&mut self, then: ActionIdx) {
         let last = self.cluster.actions[then].flags;
-        let counts = self.cluster.actions[then].is(ActionFlags::MIN_RUNNABLE);
-        if counts {
+        let has_minimum = self.cluster.actions[then].is(ActionFlags::MIN_RUNNABLE);
+        if has_minimum {
             let action = &mut self.cluster.actions[then];
             action.runnable_before = 0;
             action.required_runnable_before = action.required_runnable_before.max(1);
             action.flags.clear(RUNNABLE);
         }
-        let mut changed = Changed::default();
+        let mut changed = ChangedEnds::default();
         let mut end = self.cluster.actions[then].before.len();
-        while let Some(at) = self.next_input(then, end) {
-            self.look_at(then, at, &mut changed);
-            end = at;
+        while let Some(position) = self.next_input(then, end) {
+            self.evaluate_input(then, position, &mut changed);
+            end = position;
         }
-        if counts {
+        if has_minimum {
             changed.then = last != self.cluster.actions[then].flags;
         }
         if changed.then {
@@ -57,14 +58,16 @@ impl Orderer<'_> {
     }
 
     pub(super) fn update_all_after(&mut self, action: ActionIdx) {
-        for at in (0..self.cluster.actions[action].after.len()).rev() {
-            let after = self.cluster.actions[action].after[at].action;
+        for position in (0..self.cluster.actions[action].after.len()).rev() {
+            let after = self.cluster.actions[action].after[position].action;
             self.update_for_orderings(after);
         }
     }
 
-    fn look_at(&mut self, then: ActionIdx, at: usize, changed: &mut Changed) {
-        let related = self.cluster.actions[then].before[at];
+    /// Evaluates one input of `then`. An edge from a group, clone or bundle is first moved to the
+    /// pseudo-action that marks its completion.
+    fn evaluate_input(&mut self, then: ActionIdx, position: usize, changed: &mut ChangedEnds) {
+        let related = self.cluster.actions[then].before[position];
         let original = related.action;
         // Finding a group's node reads all its members, and only these cases use the nodes.
         let is_clone = |action: ActionIdx| {
@@ -81,7 +84,7 @@ impl Orderer<'_> {
             && then_node.is_some()
             && first_node != then_node
         {
-            self.cluster.actions[then].before[at].how = Relation::NONE;
+            self.cluster.actions[then].before[position].how = Relation::NONE;
             return;
         }
         changed.first = false;
@@ -100,17 +103,17 @@ impl Orderer<'_> {
             && first_rsc != then_rsc
             && !self.cluster.is_inside(then_rsc, first_rsc)
         {
-            first = self.action_that_counts(original, first_rsc);
+            first = self.completion_action(original, first_rsc);
         }
         if first == original {
             let first_flags = self.flags_for_order(first, then_node);
             let then_flags = self.flags_for_order(then, first_node);
-            let pair = Pair { first, then, first_flags, then_flags, at };
-            let more = self.update_pair(pair);
+            let edge = Edge { first, then, first_flags, then_flags, position };
+            let more = self.evaluate_edge(edge);
             changed.add(more);
         } else if self.cluster.actions.order(first, then, related.how) {
             changed.then = true;
-            self.cluster.actions[then].before[at].how = Relation::NONE;
+            self.cluster.actions[then].before[position].how = Relation::NONE;
         }
         if changed.first {
             self.update_all_after(first);
@@ -118,7 +121,7 @@ impl Orderer<'_> {
         }
     }
 
-    /// Where an action is, a group's start counting as where the group will be.
+    /// The node of an action. The start of a group counts as being on the group's assigned node.
     fn node_for_order(&self, action: ActionIdx) -> Option<NodeIdx> {
         let action = &self.cluster.actions[action];
         match action.rsc {
@@ -129,24 +132,25 @@ impl Orderer<'_> {
         }
     }
 
-    /// The action that stands for one of a group, clone or bundle: that all is done.
-    fn action_that_counts(&self, action: ActionIdx, rsc: RscIdx) -> ActionIdx {
+    /// The action that others must wait for in place of this one. For the start of a group, clone
+    /// or bundle, that is `running`, or the confirmation of its post-notifications.
+    fn completion_action(&self, action: ActionIdx, rsc: RscIdx) -> ActionIdx {
         if self.cluster[rsc].kind() == Kind::Primitive {
             return action;
         }
         let key = &self.cluster.actions[action].key;
-        let found = self.key_that_counts(key, rsc).and_then(|key| {
+        let found = self.completion_key(key, rsc).and_then(|key| {
             self.cluster.actions.latest(&self.cluster[rsc].actions, Some(&key), None, None)
         });
         let same =
             || self.cluster.actions.latest(&self.cluster[rsc].actions, Some(key), None, None);
-        match self.key_that_counts(key, rsc) {
+        match self.completion_key(key, rsc) {
             Some(_) => found.unwrap_or(action),
             None => same().unwrap_or(action),
         }
     }
 
-    fn key_that_counts(&self, key: &str, rsc: RscIdx) -> Option<String> {
+    fn completion_key(&self, key: &str, rsc: RscIdx) -> Option<String> {
         if key.contains("notify") {
             return None;
         }
@@ -167,6 +171,8 @@ impl Orderer<'_> {
         Some(if notifies { notify_key(id, "confirmed-post", &done) } else { op_key(id, &done, 0) })
     }
 
+    /// The effective flags of an action. A clone's action is judged by its instances on `node`, but
+    /// stays runnable if it is runnable anywhere.
     fn flags_for_order(&mut self, action: ActionIdx, node: Option<NodeIdx>) -> ActionFlags {
         let Some(rsc) = self.cluster.actions[action].rsc else {
             return self.cluster.actions[action].flags;
@@ -179,32 +185,37 @@ impl Orderer<'_> {
         if flags.has(RUNNABLE) { here | RUNNABLE } else { here }
     }
 
-    /// Goes through all that a relation may say.
-    fn update_pair(&mut self, pair: Pair) -> Changed {
-        let Pair { first, then, first_flags, then_flags, at } = pair;
+    /// Applies each relation of an edge.
+    fn evaluate_edge(&mut self, edge: Edge) -> ChangedEnds {
+        let Edge { first, then, first_flags, then_flags, position } = edge;
         let mut node = self.cluster.actions[then].node;
-        if self.cluster.actions[then].before[at].how.has(Relation::FIRST_IMPLIES_SAME_NODE_THEN) {
-            let how = &mut self.cluster.actions[then].before[at].how;
-            how.clear(Relation::FIRST_IMPLIES_SAME_NODE_THEN);
-            how.set(Relation::FIRST_IMPLIES_THEN);
+        if self.cluster.actions[then].before[position]
+            .how
+            .has(Relation::FIRST_IMPLIES_SAME_NODE_THEN)
+        {
+            let relation = &mut self.cluster.actions[then].before[position].how;
+            relation.clear(Relation::FIRST_IMPLIES_SAME_NODE_THEN);
+            relation.set(Relation::FIRST_IMPLIES_THEN);
             node = self.cluster.actions[first].node;
         }
-        let mut changed = self.carry_need(pair, node);
-        changed.add(self.carry_ability(pair, node));
-        let how = self.cluster.actions[then].before[at].how;
+        let mut changed = self.propagate_required(edge, node);
+        changed.add(self.propagate_runnable(edge, node));
+        let relation = self.cluster.actions[then].before[position].how;
         if self.cluster.actions[first].is(RUNNABLE)
-            && how.has(Relation::FIRST_IMPLIES_THEN_GRAPHED)
+            && relation.has(Relation::FIRST_IMPLIES_THEN_GRAPHED)
             && !first_flags.has(OPTIONAL)
         {
             self.cluster.actions.set_flag(then, ActionFlags::ALWAYS_IN_GRAPH, true);
         }
-        if how.has(Relation::THEN_IMPLIES_FIRST_GRAPHED) && !then_flags.has(OPTIONAL) {
+        if relation.has(Relation::THEN_IMPLIES_FIRST_GRAPHED) && !then_flags.has(OPTIONAL) {
             self.cluster.actions.set_flag(first, ActionFlags::ALWAYS_IN_GRAPH, true);
         }
         let binds = Relation::FIRST_IMPLIES_THEN
             | Relation::THEN_IMPLIES_FIRST
             | Relation::INTERMEDIATE_STOP;
-        if how.any(binds) && self.stop_is_blocked(first) && self.cluster.actions[then].is(RUNNABLE)
+        if relation.any(binds)
+            && self.stop_is_blocked(first)
+            && self.cluster.actions[then].is(RUNNABLE)
         {
             self.cluster.actions[then].flags.clear(RUNNABLE);
             changed.then = true;
@@ -220,73 +231,76 @@ impl Orderer<'_> {
             && action.task == Task::Stop
     }
 
-    /// Relations by which one action being needed makes the other needed.
-    fn carry_need(&mut self, pair: Pair, node: Option<NodeIdx>) -> Changed {
-        let Pair { first, then, first_flags, at, .. } = pair;
-        let how = self.cluster.actions[then].before[at].how;
+    /// Applies the relations by which a required action makes the other one required.
+    fn propagate_required(&mut self, edge: Edge, node: Option<NodeIdx>) -> ChangedEnds {
+        let Edge { first, then, first_flags, position, .. } = edge;
+        let relation = self.cluster.actions[then].before[position].how;
         let then_rsc = self.cluster.actions[then].rsc;
-        let mut changed = Changed::default();
+        let mut changed = ChangedEnds::default();
         let optional = first_flags.masked(OPTIONAL);
-        if how.has(Relation::FIRST_IMPLIES_THEN) {
+        if relation.has(Relation::FIRST_IMPLIES_THEN) {
             if let Some(rsc) = then_rsc {
-                let how = Relation::FIRST_IMPLIES_THEN;
-                changed.add(self.update_ordered(rsc, first, then, node, optional, OPTIONAL, how));
+                let relation = Relation::FIRST_IMPLIES_THEN;
+                changed
+                    .add(self.update_ordered(rsc, first, then, node, optional, OPTIONAL, relation));
             } else if !first_flags.has(OPTIONAL) && self.cluster.actions[then].is(OPTIONAL) {
                 self.cluster.actions[then].flags.clear(OPTIONAL);
                 changed.then = true;
             }
         }
-        if how.has(Relation::INTERMEDIATE_STOP)
+        if relation.has(Relation::INTERMEDIATE_STOP)
             && let Some(rsc) = then_rsc
         {
             let filter = OPTIONAL | RUNNABLE;
-            let how = Relation::INTERMEDIATE_STOP;
-            changed.add(self.update_ordered(rsc, first, then, node, first_flags, filter, how));
+            let relation = Relation::INTERMEDIATE_STOP;
+            changed.add(self.update_ordered(rsc, first, then, node, first_flags, filter, relation));
         }
-        if how.has(Relation::THEN_IMPLIES_FIRST) {
+        if relation.has(Relation::THEN_IMPLIES_FIRST) {
             if let Some(rsc) = self.cluster.actions[first].rsc {
-                let how = Relation::THEN_IMPLIES_FIRST;
-                let more = self.update_ordered(rsc, first, then, node, first_flags, OPTIONAL, how);
+                let relation = Relation::THEN_IMPLIES_FIRST;
+                let more =
+                    self.update_ordered(rsc, first, then, node, first_flags, OPTIONAL, relation);
                 changed.add(more);
             } else if !first_flags.has(OPTIONAL) && self.cluster.actions[first].is(RUNNABLE) {
                 self.cluster.actions[first].flags.clear(RUNNABLE);
                 changed.first = true;
             }
         }
-        if how.has(Relation::PROMOTED_THEN_IMPLIES_FIRST)
+        if relation.has(Relation::PROMOTED_THEN_IMPLIES_FIRST)
             && let Some(rsc) = then_rsc
         {
-            let how = Relation::PROMOTED_THEN_IMPLIES_FIRST;
-            changed.add(self.update_ordered(rsc, first, then, node, optional, OPTIONAL, how));
+            let relation = Relation::PROMOTED_THEN_IMPLIES_FIRST;
+            changed.add(self.update_ordered(rsc, first, then, node, optional, OPTIONAL, relation));
         }
         changed
     }
 
-    /// Relations by which one action that cannot be run, or migrated, blocks the other.
-    fn carry_ability(&mut self, pair: Pair, node: Option<NodeIdx>) -> Changed {
-        let Pair { first, then, first_flags, at, .. } = pair;
+    /// Applies the relations by which an unrunnable or unmigratable action blocks the other one.
+    fn propagate_runnable(&mut self, edge: Edge, node: Option<NodeIdx>) -> ChangedEnds {
+        let Edge { first, then, first_flags, position, .. } = edge;
         let then_rsc = self.cluster.actions[then].rsc;
-        let mut changed = Changed::default();
-        if self.cluster.actions[then].before[at].how.has(Relation::MIN_RUNNABLE) {
-            changed.add(self.count_runnable(pair, node));
+        let mut changed = ChangedEnds::default();
+        if self.cluster.actions[then].before[position].how.has(Relation::MIN_RUNNABLE) {
+            changed.add(self.count_runnable(edge, node));
         }
-        if self.cluster.actions[then].before[at].how.has(Relation::NESTED_REMOTE_PROBE)
+        if self.cluster.actions[then].before[position].how.has(Relation::NESTED_REMOTE_PROBE)
             && let Some(rsc) = then_rsc
         {
             let runs = self.cluster.actions[first]
                 .rsc
                 .is_some_and(|rsc| !self.cluster[rsc].running_on.is_empty());
             if !first_flags.has(RUNNABLE) && runs {
-                self.cluster.actions[then].before[at].how = Relation::NONE;
+                self.cluster.actions[then].before[position].how = Relation::NONE;
             } else {
-                let how = Relation::UNRUNNABLE_FIRST_BLOCKS;
-                let more = self.update_ordered(rsc, first, then, node, first_flags, RUNNABLE, how);
+                let relation = Relation::UNRUNNABLE_FIRST_BLOCKS;
+                let more =
+                    self.update_ordered(rsc, first, then, node, first_flags, RUNNABLE, relation);
                 changed.add(more);
             }
         }
-        let how = self.cluster.actions[then].before[at].how;
+        let relation = self.cluster.actions[then].before[position].how;
         let Some(rsc) = then_rsc else {
-            if how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+            if relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
                 && !first_flags.has(RUNNABLE)
                 && self.cluster.actions[then].is(RUNNABLE)
             {
@@ -303,7 +317,7 @@ impl Orderer<'_> {
             (Relation::ASYMMETRIC, RUNNABLE),
         ];
         for (kind, filter) in kinds {
-            if how.has(kind) {
+            if relation.has(kind) {
                 let more = self.update_ordered(rsc, first, then, node, first_flags, filter, kind);
                 changed.add(more);
             }
@@ -311,13 +325,14 @@ impl Orderer<'_> {
         changed
     }
 
-    fn count_runnable(&mut self, pair: Pair, node: Option<NodeIdx>) -> Changed {
-        let Pair { first, then, first_flags, .. } = pair;
+    /// Counts `first` towards the minimum number of runnable inputs that `then` needs.
+    fn count_runnable(&mut self, edge: Edge, node: Option<NodeIdx>) -> ChangedEnds {
+        let Edge { first, then, first_flags, .. } = edge;
         if let Some(rsc) = self.cluster.actions[then].rsc {
-            let how = Relation::MIN_RUNNABLE;
-            return self.update_ordered(rsc, first, then, node, first_flags, RUNNABLE, how);
+            let relation = Relation::MIN_RUNNABLE;
+            return self.update_ordered(rsc, first, then, node, first_flags, RUNNABLE, relation);
         }
-        let mut changed = Changed::default();
+        let mut changed = ChangedEnds::default();
         if first_flags.has(RUNNABLE) {
             let action = &mut self.cluster.actions[then];
             action.runnable_before += 1;
@@ -329,7 +344,8 @@ impl Orderer<'_> {
         changed
     }
 
-    /// Clears a flag and says why, where the reason is another resource.
+    /// Clears a flag. If `reason` belongs to another resource, it is recorded as the action's
+    /// reason.
     fn clear_because(&mut self, action: ActionIdx, flag: ActionFlags, reason: ActionIdx) {
         if !self.cluster.actions[action].is(flag) {
             return;
@@ -351,28 +367,28 @@ impl Orderer<'_> {
         self.cluster.actions[action].because(Some(&text), false);
     }
 
-    /// What a relation means for two actions themselves.
+    /// Applies one relation to the two actions themselves, without regard to members or instances.
     pub(super) fn update_own_ordered(
         &mut self,
         first: ActionIdx,
         then: ActionIdx,
         flags: ActionFlags,
         filter: ActionFlags,
-        how: Relation,
-    ) -> Changed {
+        relation: Relation,
+    ) -> ChangedEnds {
         let (first_was, then_was) =
             (self.cluster.actions[first].flags, self.cluster.actions[then].flags);
-        if how.has(Relation::ASYMMETRIC) {
+        if relation.has(Relation::ASYMMETRIC) {
             self.update_asymmetric(first, then);
         }
-        let need = filter.has(OPTIONAL);
+        let may_require = filter.has(OPTIONAL);
         let is = |this: &Self, action: ActionIdx, flags| this.cluster.actions[action].is(flags);
-        self.update_first(first, then, (flags, need), how);
-        if how.has(Relation::FIRST_ELSE_THEN) && need && !is(self, first, RUNNABLE) {
+        self.update_first(first, then, (flags, may_require), relation);
+        if relation.has(Relation::FIRST_ELSE_THEN) && may_require && !is(self, first, RUNNABLE) {
             self.clear_because(then, MIGRATABLE, first);
             self.cluster.actions[then].flags.clear(ActionFlags::PSEUDO);
         }
-        if how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+        if relation.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
             && filter.has(RUNNABLE)
             && is(self, then, RUNNABLE)
             && !flags.has(RUNNABLE)
@@ -380,42 +396,44 @@ impl Orderer<'_> {
             self.clear_because(then, RUNNABLE, first);
             self.clear_because(then, MIGRATABLE, first);
         }
-        if how.has(Relation::FIRST_IMPLIES_THEN)
-            && need
+        if relation.has(Relation::FIRST_IMPLIES_THEN)
+            && may_require
             && is(self, then, OPTIONAL)
             && !flags.has(OPTIONAL)
             && !is(self, first, MIGRATABLE)
         {
             self.clear_because(then, OPTIONAL, first);
         }
-        if how.has(Relation::INTERMEDIATE_STOP) {
+        if relation.has(Relation::INTERMEDIATE_STOP) {
             self.update_restart(first, then, filter);
         }
-        let changed = Changed {
+        let changed = ChangedEnds {
             first: first_was != self.cluster.actions[first].flags,
             then: then_was != self.cluster.actions[then].flags,
         };
-        let in_other =
+        let has_parent =
             self.cluster.actions[then].rsc.is_some_and(|rsc| self.cluster[rsc].parent.is_some());
-        if changed.then && in_other {
+        if changed.then && has_parent {
             self.update_for_orderings(then);
-            return Changed { first: first_was != self.cluster.actions[first].flags, then: true };
+            return ChangedEnds {
+                first: first_was != self.cluster.actions[first].flags,
+                then: true,
+            };
         }
         changed
     }
 
-    /// What the second action means for the first: it is needed, blocked, or no longer
-    /// to be migrated.
+    /// Applies the relations by which `then` makes `first` required, unrunnable or unmigratable.
     fn update_first(
         &mut self,
         first: ActionIdx,
         then: ActionIdx,
-        (flags, need): (ActionFlags, bool),
-        how: Relation,
+        (flags, may_require): (ActionFlags, bool),
+        relation: Relation,
     ) {
         let is = |this: &Self, action: ActionIdx, flags| this.cluster.actions[action].is(flags);
-        if how.has(Relation::THEN_IMPLIES_FIRST) && !is(self, then, OPTIONAL) {
-            if need && !flags.has(OPTIONAL) && is(self, first, OPTIONAL) {
+        if relation.has(Relation::THEN_IMPLIES_FIRST) && !is(self, then, OPTIONAL) {
+            if may_require && !flags.has(OPTIONAL) && is(self, first, OPTIONAL) {
                 self.clear_because(first, OPTIONAL, then);
             }
             if flags.has(MIGRATABLE) && !is(self, then, MIGRATABLE) {
@@ -425,9 +443,9 @@ impl Orderer<'_> {
         let promoted = self.cluster.actions[then]
             .rsc
             .is_some_and(|rsc| self.cluster[rsc].role == Role::Promoted);
-        if how.has(Relation::PROMOTED_THEN_IMPLIES_FIRST)
+        if relation.has(Relation::PROMOTED_THEN_IMPLIES_FIRST)
             && promoted
-            && need
+            && may_require
             && !is(self, then, OPTIONAL)
         {
             self.clear_because(first, OPTIONAL, then);
@@ -435,7 +453,7 @@ impl Orderer<'_> {
                 self.clear_because(first, MIGRATABLE, then);
             }
         }
-        if how.has(Relation::UNMIGRATABLE_THEN_BLOCKS) && need {
+        if relation.has(Relation::UNMIGRATABLE_THEN_BLOCKS) && may_require {
             if !is(self, then, MIGRATABLE | RUNNABLE) {
                 self.clear_because(first, RUNNABLE, then);
             }
@@ -445,6 +463,8 @@ impl Orderer<'_> {
         }
     }
 
+    /// With a one-way ordering, an unrunnable `first` blocks `then`, unless the resource already is
+    /// in the state that `then` leads to.
     fn update_asymmetric(&mut self, first: ActionIdx, then: ActionIdx) {
         let action = &self.cluster.actions[then];
         let Some(rsc) = action.rsc.filter(|_| !self.cluster.actions[first].is(RUNNABLE)) else {
@@ -456,7 +476,7 @@ impl Orderer<'_> {
         if action.is(OPTIONAL) {
             let role = self.cluster.state(rsc, true);
             let only_there = action.node.is_some_and(|node| self.cluster[rsc].running_on == [node]);
-            let there = match action.task {
+            let is_in_target_state = match action.task {
                 Task::Stop => role == Role::Stopped,
                 Task::Start => role >= Role::Started && only_there,
                 Task::Promote => {
@@ -464,7 +484,7 @@ impl Orderer<'_> {
                 }
                 _ => false,
             };
-            if there {
+            if is_in_target_state {
                 return;
             }
         }
@@ -472,6 +492,8 @@ impl Orderer<'_> {
         self.clear_because(then, RUNNABLE, first);
     }
 
+    /// `first` is the stop of a restart. It is required if `then` is required, or if a managed
+    /// resource cannot start again.
     fn update_restart(&mut self, first: ActionIdx, then: ActionIdx, filter: ActionFlags) {
         let restarts = filter.has(OPTIONAL) && !self.cluster.actions[then].is(OPTIONAL);
         let rsc = self.cluster.actions[then].rsc;

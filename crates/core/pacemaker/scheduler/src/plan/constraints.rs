@@ -1,34 +1,32 @@
-//! What constraints say, for tools that show them.
+//! The configured constraints of a plan, for the tools that display them.
 
 use sched_model::{NodeIdx, Role, RscIdx};
 
 use super::Plan;
 
-/// Where a constraint, or a rule in it, wants a resource.
+/// A location constraint, or one of its rules, as it applies to one resource.
 #[derive(Clone, Copy, Debug)]
 pub struct ConfiguredLocation<'a> {
-    /// The id of the constraint or rule.
+    /// The ID of the constraint or rule.
     pub id: &'a str,
-    /// The resource.
     pub rsc: RscIdx,
-    /// The role that it is about.
+    /// `Role::Unknown` matches any role.
     pub role: Role,
-    /// Nodes and the scores there.
+    /// The nodes that it applies to, each with its score.
     pub nodes: &'a [(NodeIdx, i32)],
 }
 
-/// Resources that a constraint wants together, or apart.
+/// A colocation constraint as it applies to two resources.
 #[derive(Clone, Copy, Debug)]
 pub struct ConfiguredColocation<'a> {
-    /// The id of the constraint, or of the set in it.
+    /// The ID of the constraint, or of the set that contains both resources.
     pub id: &'a str,
-    /// What is placed with the other, and the role that it is about.
+    /// The dependent and its role. `Role::Unknown` matches any role.
     pub dependent: (RscIdx, Role),
-    /// The other, likewise.
+    /// The primary and its role.
     pub primary: (RscIdx, Role),
-    /// How important that is.
     pub score: i32,
-    /// The attribute that is alike on nodes that count as one.
+    /// The `node-attribute`, which is `#uname` by default.
     pub attribute: &'a str,
 }
 
@@ -37,8 +35,8 @@ impl Plan {
         self.cluster.document.node(source).attr("id").unwrap_or_default()
     }
 
-    fn location(&self, at: usize) -> Option<ConfiguredLocation<'_>> {
-        let location = &self.constraints.locations[at];
+    fn location(&self, idx: usize) -> Option<ConfiguredLocation<'_>> {
+        let location = &self.constraints.locations[idx];
         Some(ConfiguredLocation {
             id: self.id_of(location.source?),
             rsc: location.rsc,
@@ -47,8 +45,8 @@ impl Plan {
         })
     }
 
-    fn colocation(&self, at: usize) -> Option<ConfiguredColocation<'_>> {
-        let colocation = &self.constraints.colocations[at];
+    fn colocation(&self, idx: usize) -> Option<ConfiguredColocation<'_>> {
+        let colocation = &self.constraints.colocations[idx];
         Some(ConfiguredColocation {
             id: self.id_of(colocation.set.or(colocation.source)?),
             dependent: (colocation.dependent, colocation.dependent_role),
@@ -58,27 +56,32 @@ impl Plan {
         })
     }
 
-    /// All locations that were configured; the last one read comes first.
+    /// All configured locations, in the reverse order of the configuration.
     pub fn configured_locations(&self) -> impl Iterator<Item = ConfiguredLocation<'_>> {
-        (0..self.constraints.locations.len()).rev().filter_map(|at| self.location(at))
+        (0..self.constraints.locations.len()).rev().filter_map(|idx| self.location(idx))
     }
 
-    /// The locations that were configured for a resource, likewise.
+    /// The configured locations of a resource, in the reverse order of the configuration.
     pub fn locations_of(&self, rsc: RscIdx) -> impl Iterator<Item = ConfiguredLocation<'_>> {
-        self.constraints.locations.of(rsc).iter().rev().filter_map(|at| self.location(*at))
+        self.constraints.locations.of(rsc).iter().rev().filter_map(|idx| self.location(*idx))
     }
 
-    /// What a resource was configured to be placed with, the most important first.
+    /// The configured colocations in which a resource is the dependent, most important first.
+    #[deprecated = "later:placed_with=primaries_of"]
     pub fn placed_with(&self, rsc: RscIdx) -> impl Iterator<Item = ConfiguredColocation<'_>> {
         self.constraints
             .colocations
             .with_dependent(rsc)
             .iter()
-            .filter_map(|at| self.colocation(*at))
+            .filter_map(|idx| self.colocation(*idx))
     }
 
-    /// What was configured to be placed with a resource, the most important first.
+    /// The configured colocations in which a resource is the primary, most important first.
     pub fn dependents_of(&self, rsc: RscIdx) -> impl Iterator<Item = ConfiguredColocation<'_>> {
-        self.constraints.colocations.with_primary(rsc).iter().filter_map(|at| self.colocation(*at))
+        self.constraints
+            .colocations
+            .with_primary(rsc)
+            .iter()
+            .filter_map(|idx| self.colocation(*idx))
     }
 }

@@ -1,4 +1,4 @@
-//! The graph as a drawing (for graphviz).
+//! Writes the transition graph in Graphviz's dot format [SCHED-4].
 
 use pcmk_types::Task;
 use pcmk_types::key::{notify_key, op_key};
@@ -7,13 +7,14 @@ use sched_model::{ActionFlags, ActionIdx, Relation, RscFlags};
 use super::Plan;
 
 impl Plan {
-    /// The graph as a drawing: all actions, or only those that matter; with their numbers
-    /// where these are asked for.
+    /// The graph as a dot file. `all` includes the optional actions and those of unmanaged
+    /// resources, and `numbers` adds each action's ID to its name.
+    #[deprecated = "later:drawing=to_dot"]
     pub fn drawing(&self, all: bool, numbers: bool) -> String {
         let mut text = String::from(" digraph \"g\" {\n");
         let mut drawn = vec![false; self.actions.len()];
-        for at in self.actions.latest_first() {
-            let action = &self.actions[at];
+        for idx in self.actions.latest_first() {
+            let action = &self.actions[idx];
             let in_graph = action.is(ActionFlags::ADDED_TO_GRAPH);
             let unmanaged = action.rsc.is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED));
             let pseudo = action.is(ActionFlags::PSEUDO);
@@ -32,26 +33,26 @@ impl Plan {
             if left_out && !all {
                 continue;
             }
-            drawn[at.at()] = true;
-            let name = self.drawn_name(at, numbers);
+            drawn[idx.at()] = true;
+            let name = self.dot_name(idx, numbers);
             text.push_str(&format!(
                 "\"{name}\" [ style={style} color=\"{colour}\" fontcolor=\"{font}\"]\n"
             ));
         }
-        for at in self.actions.latest_first() {
-            for before in self.actions[at].before.iter().rev() {
-                let both = drawn[before.action.at()] && drawn[at.at()];
-                let how = before.how;
+        for idx in self.actions.latest_first() {
+            for before in self.actions[idx].before.iter().rev() {
+                let both = drawn[before.action.at()] && drawn[idx.at()];
+                let relation = before.how;
                 let (style, optional) = if before.in_graph {
                     ("bold", false)
-                } else if how.is_none() {
+                } else if relation.is_none() {
                     continue;
                 } else {
-                    ("dashed", !both || how == Relation::IF_ON_SAME_NODE_OR_TARGET)
+                    ("dashed", !both || relation == Relation::IF_ON_SAME_NODE_OR_TARGET)
                 };
                 if all || !optional {
-                    let first = self.drawn_name(before.action, numbers);
-                    let then = self.drawn_name(at, numbers);
+                    let first = self.dot_name(before.action, numbers);
+                    let then = self.dot_name(idx, numbers);
                     text.push_str(&format!("\"{first}\" -> \"{then}\" [ style = {style}]\n"));
                 }
             }
@@ -60,8 +61,8 @@ impl Plan {
         text
     }
 
-    fn drawn_name(&self, at: ActionIdx, numbers: bool) -> String {
-        let action = &self.actions[at];
+    fn dot_name(&self, idx: ActionIdx, numbers: bool) -> String {
+        let action = &self.actions[idx];
         let cancels = action.task.eq_ignore_case(&Task::Cancel);
         let prefix = if cancels { "Cancel " } else { "" };
         let task = action.cancel_task.as_ref().filter(|_| cancels).unwrap_or(&action.task);
@@ -97,6 +98,6 @@ impl Plan {
         };
         // A node's name can have any character.
         let name = name.replace('\\', "\\\\").replace('"', "\\\"").replace(char::is_control, " ");
-        if numbers { format!("{name} ({})", at.number()) } else { name }
+        if numbers { format!("{name} ({})", idx.number()) } else { name }
     }
 }

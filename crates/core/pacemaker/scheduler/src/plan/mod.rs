@@ -1,4 +1,4 @@
-//! The plan in the making: the cluster, and a table for each kind of relation.
+//! The finished plan and its queries.
 
 mod constraints;
 mod dot;
@@ -11,11 +11,11 @@ use sched_model::reasons::Cause;
 use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, RscIdx};
 use transition::Graph;
 
-use crate::causes::cause_of;
+use crate::causes::from_hold;
 use crate::changes::{Change, NodeChange, node_changes, resource_changes};
 use crate::common::nodes::fencing_hold;
 use crate::constraints::Constraints;
-use crate::exclusions::Blocked;
+use crate::exclusions::BlockedAssignment;
 use crate::ordering::holds::HeldActions;
 use crate::score_log::Told;
 
@@ -39,7 +39,7 @@ pub struct Plan {
 pub(crate) struct Diagnostics {
     pub(crate) held_actions: HeldActions,
     /// The instances that an interleaved ordering has taken off their nodes.
-    pub(crate) unpaired: Vec<Blocked>,
+    pub(crate) unpaired: Vec<BlockedAssignment>,
     /// The actions that were left out of the graph because one of their inputs is not in it.
     pub(crate) dropped: Vec<ActionIdx>,
 }
@@ -58,22 +58,21 @@ impl DerefMut for Plan {
 }
 
 impl Plan {
-    /// The cluster with what was decided.
+    /// The cluster model with the assignments and actions of this plan.
     pub fn cluster(&self) -> &Cluster {
         &self.cluster
     }
 
-    /// The cluster, to go on with.
     pub fn into_cluster(self) -> Cluster {
         self.cluster
     }
 
-    /// The graph.
     pub fn graph(&self) -> &Graph {
         &self.graph
     }
 
-    /// Scores and capacities, where they were to be told.
+    /// The scores and capacities that [`ScoreLogOptions`](crate::ScoreLogOptions) requested.
+    #[deprecated = "later:told=score_log"]
     pub fn told(&self) -> &[Told] {
         &self.score_log
     }
@@ -84,16 +83,14 @@ impl Plan {
             .diagnostics
             .held_actions
             .iter()
-            .filter(|(at, _)| !self.actions[**at].is(ActionFlags::RUNNABLE));
-        held.filter_map(|(at, hold)| Some((self.actions[*at].rsc?, &self.verdict.holds[*hold])))
+            .filter(|(idx, _)| !self.actions[**idx].is(ActionFlags::RUNNABLE));
+        held.filter_map(|(idx, hold)| Some((self.actions[*idx].rsc?, &self.verdict.holds[*hold])))
     }
 
-    pub(crate) fn hold_cause(&self, at: ActionIdx) -> Option<Cause> {
-        Some(cause_of(self, &self.verdict.holds[*self.diagnostics.held_actions.get(&at)?]))
+    pub(crate) fn hold_cause(&self, idx: ActionIdx) -> Option<Cause> {
+        Some(from_hold(self, &self.verdict.holds[*self.diagnostics.held_actions.get(&idx)?]))
     }
-}
 
-impl Plan {
     /// The fencing and shutdowns that are scheduled.
     pub fn node_changes(&self) -> Vec<NodeChange> {
         node_changes(self)

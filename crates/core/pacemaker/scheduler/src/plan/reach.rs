@@ -21,7 +21,7 @@ pub enum Reach {
     Start,
 }
 
-/// What the constraints of a resource and its parents say about one node.
+/// The restrictions that the locations of a resource and its parents impose on one node.
 #[derive(Clone, Copy, Default)]
 struct Limits {
     is_banned: bool,
@@ -39,7 +39,7 @@ impl Plan {
             let mut all = Vec::new();
             self.collect_locations(top, &mut all);
             let may_apply = |it: &&&Location| {
-                !self.is_permanent(it) || it.nodes.iter().any(|(at, _)| *at == node)
+                !self.is_permanent(it) || it.nodes.iter().any(|(idx, _)| *idx == node)
             };
             let is_exclusive = |it: &&Location| it.discovery == Discovery::Exclusive;
             let is_left_out =
@@ -54,7 +54,7 @@ impl Plan {
 
     fn own_locations(&self, rsc: RscIdx) -> impl Iterator<Item = &Location> {
         let all =
-            self.constraints.locations.of(rsc).iter().map(|at| &self.constraints.locations[*at]);
+            self.constraints.locations.of(rsc).iter().map(|idx| &self.constraints.locations[*idx]);
         all.filter(|location| location.source.is_some())
     }
 
@@ -72,7 +72,7 @@ impl Plan {
     ) {
         let for_all_roles = self.own_locations(rsc).filter(|it| it.role == Role::Unknown);
         for location in for_all_roles.filter(|it| self.is_permanent(it)) {
-            for (_, score) in location.nodes.iter().filter(|(at, _)| *at == node) {
+            for (_, score) in location.nodes.iter().filter(|(idx, _)| *idx == node) {
                 limits.is_banned |= *score <= -INFINITY;
                 limits.is_unprobed |= location.discovery == Discovery::Never;
             }

@@ -4,7 +4,7 @@ use cib_status::{ClaimEntry, OwedNotification};
 use ha_xml::{Document, Form};
 use pcmk_types::Task;
 
-use crate::cluster::{LOST, Small, entry, primitive};
+use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::assert_sequence;
 
 #[cfg(debug_assertions)]
@@ -25,7 +25,7 @@ fn claim(rsc: &str) -> String {
 
 #[test]
 fn a_claimed_resource_is_probed_and_not_started_elsewhere() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .option("enable-startup-probes", "false")
         .primitive("db", &[("resource-stickiness", "1")], "")
         .history(1, claim("db"));
@@ -36,12 +36,12 @@ fn a_claimed_resource_is_probed_and_not_started_elsewhere() {
 
 #[test]
 fn a_claim_does_not_disturb_a_running_instance() {
-    let small = Small::of(2).primitive("db", &[], "").ran(0, "db", "start", 0);
+    let small = TestCluster::of(2).primitive("db", &[], "").ran(0, "db", "start", 0);
     assert_eq!(small.history(1, claim("db")).actions(), ["db_monitor_0 two"]);
 }
 
 /// The instance on node one is owed the post-start of both, and node two has this history.
-fn owed_start(on_two: String) -> Small {
+fn owed_start(on_two: String) -> TestCluster {
     let clone = format!(
         "<clone id='dbs'><meta_attributes id='m'><nvpair id='n' name='notify' value='true'/>
         </meta_attributes>{}</clone>",
@@ -50,7 +50,10 @@ fn owed_start(on_two: String) -> Small {
     let mut history = Document::parse(entry("db", "start", 0).as_bytes()).unwrap();
     let root = history.root().id();
     OwedNotification { task: Task::Start, nodes: "one two" }.write(&mut history, root);
-    Small::of(2).resource(&clone).history(1, on_two).history(0, history.to_text(Form::UNFORMATTED))
+    TestCluster::of(2)
+        .resource(&clone)
+        .history(1, on_two)
+        .history(0, history.to_text(Form::UNFORMATTED))
 }
 
 #[test]
@@ -84,7 +87,7 @@ fn an_owed_notification_is_sent() {
 #[test]
 fn a_banned_resource_does_not_wait_for_a_remote_node() {
     let small = |planner: &str| {
-        Small::of(1)
+        TestCluster::of(1)
             .resource("<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>")
             .primitive("db", &[], "")
             .constraint("<rsc_location id='l' rsc='db' node='far' score='-INFINITY'/>")
@@ -100,7 +103,7 @@ fn a_banned_resource_does_not_wait_for_a_remote_node() {
 fn an_action_that_would_wait_forever_is_left_out() {
     let has_dead_input = |planner: &str| {
         // With this option, the resources of a lost node stay blocked if fencing is disabled.
-        let small = Small::of(2).option("shutdown-lock", "true").state(1, LOST);
+        let small = TestCluster::of(2).option("shutdown-lock", "true").state(1, LOST);
         let small = ["a", "b", "c", "d"].iter().fold(small, |it, id| it.primitive(id, &[], ""));
         let small = small.constraint(
             "<rsc_order id='x' first='a' then='b'/><rsc_order id='y' first='b' then='c'/>\
@@ -119,7 +122,7 @@ fn an_action_that_would_wait_forever_is_left_out() {
 fn a_hold_blocks_an_action_and_its_dependents() {
     let hold = "<planner><hold operation='start' resources='db' node='far' reason='r' remedy='m'/>\
         </planner>";
-    let small = Small::of(1)
+    let small = TestCluster::of(1)
         .option("enable-startup-probes", "false")
         .primitive("db", &[], "")
         .primitive("app", &[], "")
@@ -133,7 +136,7 @@ fn a_hold_blocks_an_action_and_its_dependents() {
 #[test]
 fn a_start_that_waits_for_a_members_probe_is_listed_as_held() {
     let pending = "in_ccm='true' crmd='offline' join='down'";
-    let small = Small::of(2).fencing().primitive("db", &[], "").state(1, pending);
+    let small = TestCluster::of(2).fencing().primitive("db", &[], "").state(1, pending);
     let device = "<primitive id='power' class='stonith' type='fence_x'/>";
     let plan = small.resource(device).status("<planner/>").plan();
     let held = plan.held().map(|(rsc, hold)| (&*plan[rsc].id, &*hold.remedy));

@@ -1,6 +1,6 @@
 //! Clones, promotable ones, and their notifications.
 
-use crate::cluster::{Small, primitive};
+use crate::cluster::{TestCluster, primitive};
 
 fn clone(meta: &[(&str, &str)]) -> String {
     let pairs: String = meta
@@ -13,14 +13,14 @@ fn clone(meta: &[(&str, &str)]) -> String {
     )
 }
 
-fn quiet(nodes: usize) -> Small {
-    Small::of(nodes).option("enable-startup-probes", "false")
+fn without_probes(nodes: usize) -> TestCluster {
+    TestCluster::of(nodes).option("enable-startup-probes", "false")
 }
 
 #[test]
 fn a_clone_runs_on_every_node() {
     assert_eq!(
-        quiet(2).resource(&clone(&[])).actions(),
+        without_probes(2).resource(&clone(&[])).actions(),
         ["all_running_0", "all_start_0", "each:0_start_0 one", "each:1_start_0 two"]
     );
 }
@@ -28,7 +28,7 @@ fn a_clone_runs_on_every_node() {
 #[test]
 fn no_more_instances_than_wanted() {
     let starts = |max| {
-        let small = quiet(3).resource(&clone(&[("clone-max", max)]));
+        let small = without_probes(3).resource(&clone(&[("clone-max", max)]));
         small.actions().iter().filter(|action| action.starts_with("each")).count()
     };
     assert_eq!((starts("1"), starts("2")), (1, 2));
@@ -36,7 +36,7 @@ fn no_more_instances_than_wanted() {
 
 #[test]
 fn the_best_instance_is_promoted() {
-    let small = quiet(2)
+    let small = without_probes(2)
         .resource(&clone(&[("promotable", "true")]))
         .ran(0, "each", "start", 0)
         .ran(1, "each", "start", 0)
@@ -49,7 +49,8 @@ fn the_best_instance_is_promoted() {
 
 #[test]
 fn instances_are_notified() {
-    let small = quiet(2).resource(&clone(&[("notify", "true")])).ran(0, "each", "start", 0);
+    let small =
+        without_probes(2).resource(&clone(&[("notify", "true")])).ran(0, "each", "start", 0);
     let actions = small.actions();
     let told = |part: &str| actions.iter().any(|action| action.contains(part));
     assert!(told("each_pre_notify_start_0 one"), "{actions:?}");
@@ -63,10 +64,11 @@ fn promotion_follows_a_colocation_by_node_attribute() {
         <nvpair id="a2" name="promoted-max" value="4"/></meta_attributes>{}</clone>"#,
         primitive("app", &[], "")
     );
-    let mut small = quiet(4).resource(&clone(&[("promotable", "true")])).resource(&app).constraint(
-        r#"<rsc_colocation id="site" rsc="apps" rsc-role="Promoted" with-rsc="all"
+    let mut small =
+        without_probes(4).resource(&clone(&[("promotable", "true")])).resource(&app).constraint(
+            r#"<rsc_colocation id="site" rsc="apps" rsc-role="Promoted" with-rsc="all"
         with-rsc-role="Promoted" node-attribute="site" score="INFINITY"/>"#,
-    );
+        );
     for (node, site) in ["a", "A", "b", "b"].into_iter().enumerate() {
         small = small.attribute(node, "site", site).attribute(node, "master-app", "10");
     }

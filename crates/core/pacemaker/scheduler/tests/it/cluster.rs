@@ -1,12 +1,12 @@
-//! Small clusters and what is asked of plans.
+//! A builder for small CIBs, and helpers that inspect their plans.
 
 use ha_xml::Document;
 use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 
-/// A cluster in the making: nodes one, two, ... that are all there.
+/// Builds a CIB. Its nodes are called one, two and so on, and are online by default.
 #[derive(Default)]
-pub(crate) struct Small {
+pub(crate) struct TestCluster {
     nodes: usize,
     lacks_quorum: bool,
     options: String,
@@ -23,12 +23,12 @@ const NAMES: [&str; 4] = ["one", "two", "three", "four"];
 const ONLINE: &str = r#"in_ccm="true" crmd="online" join="member" expected="member""#;
 pub(crate) const LOST: &str = r#"in_ccm="false" crmd="offline" join="down" expected="member""#;
 
-impl Small {
+impl TestCluster {
     pub(crate) fn of(nodes: usize) -> Self {
         Self { nodes, ..Self::default() }.option("stonith-enabled", "false")
     }
 
-    /// With fencing.
+    /// Enables fencing.
     pub(crate) fn fencing(self) -> Self {
         Self { options: String::new(), ..self }
     }
@@ -43,7 +43,7 @@ impl Small {
         self
     }
 
-    /// A primitive with these meta-attributes, operations and whatever else.
+    /// Adds a primitive with these meta-attributes. `more` is XML for its other children.
     pub(crate) fn primitive(mut self, id: &str, meta: &[(&str, &str)], more: &str) -> Self {
         self.resources.push_str(&primitive(id, meta, more));
         self
@@ -64,13 +64,13 @@ impl Small {
         self
     }
 
-    /// What a node's history says: an operation with its result.
+    /// Adds an operation with this exit status to a node's history.
     pub(crate) fn ran(mut self, node: usize, rsc: &str, task: &str, rc: i32) -> Self {
         self.history.push((node, entry(rsc, task, rc)));
         self
     }
 
-    /// What a node's history says, in XML.
+    /// Adds raw XML to a node's history.
     pub(crate) fn history(mut self, node: usize, xml: String) -> Self {
         self.history.push((node, xml));
         self
@@ -121,7 +121,6 @@ impl Small {
         )
     }
 
-    /// The CIB.
     pub(crate) fn parsed(&self) -> Document {
         Document::parse(self.document().as_bytes()).unwrap()
     }
@@ -132,19 +131,19 @@ impl Small {
         Plan::make(cluster, Telling { scores: true, utilization: true })
     }
 
-    /// What is done, in the order of the graph: key and node; events without one.
+    /// The sorted actions of the graph, each as its key and node. Pseudo-actions have no node.
     pub(crate) fn actions(&self) -> Vec<String> {
-        done(&self.plan())
+        graph_actions(&self.plan())
     }
 }
 
-/// The view of a CIB at this time, with the real matcher.
+/// The settings for unpacking a CIB at this time, with the real regular expression matcher.
 pub(crate) fn view(now: i64, sanitized: bool) -> View {
     View { now, sanitized, patterns: Some(&sched_cases::Extended), ..View::default() }
 }
 
-/// What is done in a plan.
-pub(crate) fn done(plan: &Plan) -> Vec<String> {
+/// The actions of a plan's graph, as [`TestCluster::actions`] lists them.
+pub(crate) fn graph_actions(plan: &Plan) -> Vec<String> {
     let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
     let text = |action: &transition::Action| match &action.header.node {
         Some(node) => format!("{} {}", action.header.key, node.name),
@@ -155,7 +154,7 @@ pub(crate) fn done(plan: &Plan) -> Vec<String> {
     done
 }
 
-/// A primitive of an agent that does nothing.
+/// The XML of a primitive whose agent does nothing.
 pub(crate) fn primitive(id: &str, meta: &[(&str, &str)], more: &str) -> String {
     let pairs: String = meta
         .iter()

@@ -3,10 +3,10 @@
 use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 
-use crate::cluster::{LOST, Small, primitive, view};
+use crate::cluster::{LOST, TestCluster, primitive, view};
 
 #[track_caller]
-fn assert_logs(small: &Small, line: &str) {
+fn assert_logs(small: &TestCluster, line: &str) {
     let view = View { with_info: true, ..view(1_700_000_000, false) };
     let plan = Plan::make(Cluster::unpack_at(&small.parsed(), view).unwrap(), Telling::default());
     let reports = plan.reports.list();
@@ -16,14 +16,14 @@ fn assert_logs(small: &Small, line: &str) {
 
 #[test]
 fn a_removed_resource_is_named() {
-    let small = Small::of(1).ran(0, "a", "start", 0);
+    let small = TestCluster::of(1).ran(0, "a", "start", 0);
     assert_logs(&small, "Removed resource a is active on one and will be stopped when possible");
     assert_logs(&small, "Scheduling clean-up of a on one");
 }
 
 #[test]
 fn a_restart_for_another_agent_is_explained() {
-    let small = Small::of(1)
+    let small = TestCluster::of(1)
         .resource(r#"<primitive id="a" class="ocf" provider="systole" type="Other"/>"#)
         .ran(0, "a", "start", 0);
     assert_logs(
@@ -34,7 +34,7 @@ fn a_restart_for_another_agent_is_explained() {
 
 #[test]
 fn a_stop_by_fencing_is_named() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .fencing()
         .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
         .primitive("a", &[], "")
@@ -45,7 +45,7 @@ fn a_stop_by_fencing_is_named() {
 
 #[test]
 fn a_shutdown_lock_is_named() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .option("shutdown-lock", "true")
         .primitive("a", &[], "")
         .ran(1, "a", "start", 0)
@@ -60,7 +60,7 @@ fn a_violated_colocation_is_named() {
         <nvpair id="u" name="is-managed" value="false"/></meta_attributes>{}</clone>"#,
         primitive("a", &[], "")
     );
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .primitive("b", &[], "")
         .resource(&clone)
         .constraint(r#"<rsc_location id="l" rsc="b" node="two" score="-INFINITY"/>"#)
@@ -71,7 +71,7 @@ fn a_violated_colocation_is_named() {
 
 #[test]
 fn a_stop_on_a_node_that_is_not_unfenced_is_named() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .fencing()
         .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
         .primitive("a", &[("requires", "unfencing"), ("target-role", "Stopped")], "")

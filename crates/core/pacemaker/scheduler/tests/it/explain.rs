@@ -1,25 +1,25 @@
-//! Explanations: contributions add up to the scores that are told, and whatever is not
-//! started or is fenced is so because of something that is configured or has happened.
+//! Checks explanations [SCHED-14]: the contributions add up to the reported scores, and every
+//! stopped resource and every fencing is traced to the configuration or the history.
 //!
-//! All cases of the reference, where they are (`SYSTOLE_SCHEDULER_CASES`), and small ones.
+//! The inputs are small clusters, and upstream's cases if `SYSTOLE_SCHEDULER_CASES` names them.
 
 #![allow(clippy::disallowed_methods, reason = "a test reads its cases")]
 
 use ha_xml::{Document, NodeRef};
 use sched_model::reasons::{Cause, Origin, UNKNOWN};
 use sched_model::{Cluster, View};
-use scheduler::{Plan, Telling, Told};
+use scheduler::{ChangeKind, Plan, Telling, Told};
 use std::collections::BTreeSet;
 
-use crate::cluster::{LOST, Small};
+use crate::cluster::{LOST, TestCluster};
 
-/// What a document has that causes may come from.
-struct Known {
+/// The configuration elements and history entries of a CIB that a cause may cite.
+struct KnownOrigins {
     configured: BTreeSet<String>,
     entries: BTreeSet<(String, String)>,
 }
 
-impl Known {
+impl KnownOrigins {
     fn of(document: &Document) -> Self {
         let root = document.root();
         let configured = root.child("configuration").into_iter().flat_map(NodeRef::descendants);
@@ -51,8 +51,8 @@ fn view(now: i64) -> View {
     crate::cluster::view(now, true)
 }
 
-/// What is wrong with the explanation of a plan.
-fn wrong(document: &Document, now: i64, compare: bool) -> Vec<String> {
+/// Lists the defects in the explanation of a CIB's plan.
+fn explanation_errors(document: &Document, now: i64, compare: bool) -> Vec<String> {
     let telling = Telling { scores: true, utilization: false };
     let cluster = Cluster::unpack_with_reasons(document, view(now)).expect("a known version");
     let mut plan = Plan::make(cluster, telling);
@@ -64,15 +64,15 @@ fn wrong(document: &Document, now: i64, compare: bool) -> Vec<String> {
             wrong.push("another plan with reasons than without".to_owned());
         }
     }
-    wrong.extend(contributions(&plan));
-    let known = Known::of(document);
+    wrong.extend(contribution_errors(&plan));
+    let known = KnownOrigins::of(document);
     let explanation = plan.explanation().expect("reasons were kept");
     for report in &explanation.fencing {
         if report.causes.is_empty() || !report.causes.iter().all(|cause| known.has(cause)) {
             wrong.push(format!("fencing of {}: {:?}", report.node, report.causes));
         }
     }
-    for change in plan.changes().iter().filter(|change| change.change == "Start") {
+    for change in plan.changes().iter().filter(|change| change.kind == ChangeKind::Start) {
         let report = explanation.resources.iter().find(|report| report.rsc == change.rsc);
         let report = report.expect("each resource is explained");
         let told = report.actions.iter().any(|action| !action.blocked.is_empty());
@@ -101,8 +101,8 @@ fn wrong(document: &Document, now: i64, compare: bool) -> Vec<String> {
     wrong
 }
 
-/// Where contributions are not what was told.
-fn contributions(plan: &Plan) -> Vec<String> {
+/// Lists the contributions that have no cause or do not add up to the reported score.
+fn contribution_errors(plan: &Plan) -> Vec<String> {
     let ledger = plan.cluster().reasons.as_ref().expect("reasons were kept");
     let mut wrong = Vec::new();
     let mut stated = Vec::new();
@@ -135,7 +135,7 @@ fn contributions(plan: &Plan) -> Vec<String> {
     wrong
 }
 
-/// The beginning of 2027, when all that the inputs say of times has passed.
+/// The beginning of 2027, which is later than every time in the inputs.
 const LATER: i64 = 1_798_761_600;
 
 #[test]
@@ -147,7 +147,7 @@ fn all_cases_of_the_reference() {
         let text = std::fs::read(file).expect("readable");
         let document = Document::parse(&text).expect("well-formed");
         let date = document.root().attr("execution-date").and_then(|date| date.parse().ok());
-        let wrong = wrong(&document, date.unwrap_or(LATER), at.is_multiple_of(5));
+        let wrong = explanation_errors(&document, date.unwrap_or(LATER), at.is_multiple_of(5));
         let name = file.file_stem().unwrap_or_default().to_string_lossy();
         all.extend(wrong.into_iter().map(|what| format!("{name}: {what}")));
     }
@@ -164,7 +164,7 @@ fn small_clusters() {
     let apart = r#"<rsc_colocation id="ap" rsc="web" with-rsc="db" score="-INFINITY"/>"#;
     let ban = r#"<rsc_location id="l" rsc="db" node="two" score="-INFINITY"/>"#;
     let wish = r#"<rsc_location id="w" rsc="db" node="one" score="50"/>"#;
-    let both = || Small::of(2).primitive("db", &[], "").primitive("web", &[], "");
+    let both = || TestCluster::of(2).primitive("db", &[], "").primitive("web", &[], "");
     for small in [
         both(),
         both().resource(group).constraint(together).constraint(wish),
@@ -172,22 +172,22 @@ fn small_clusters() {
         both().resource(clone).ran(0, "db", "start", 1),
         both().option("stop-all-resources", "true"),
         both().option("symmetric-cluster", "false"),
-        Small::of(2).fencing().primitive("db", &[("target-role", "Stopped")], ""),
-        Small::of(2)
+        TestCluster::of(2).fencing().primitive("db", &[("target-role", "Stopped")], ""),
+        TestCluster::of(2)
             .fencing()
             .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
             .primitive("db", &[("resource-stickiness", "10")], "")
             .ran(0, "db", "start", 0)
             .state(0, LOST),
     ] {
-        let wrong = wrong(&small.parsed(), 1_700_000_000, true);
+        let wrong = explanation_errors(&small.parsed(), 1_700_000_000, true);
         assert!(wrong.is_empty(), "{wrong:#?}");
     }
 }
 
 #[test]
 fn what_a_score_is_made_of() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .primitive("db", &[("resource-stickiness", "10")], "")
         .ran(1, "db", "start", 0)
         .constraint(r#"<rsc_location id="wish" rsc="db" node="two" score="50"/>"#);
@@ -204,14 +204,14 @@ fn what_a_score_is_made_of() {
     assert_eq!(two.steps[0].cause.origins, [origin]);
 }
 
-fn explanation_of(small: &Small) -> scheduler::Explanation {
+fn explanation_of(small: &TestCluster) -> scheduler::Explanation {
     let cluster = Cluster::unpack_with_reasons(&small.parsed(), view(1_700_000_000)).unwrap();
     Plan::make(cluster, Telling::default()).explanation().unwrap()
 }
 
 #[test]
 fn fencing_cites_the_history_of_the_resource_that_it_names() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .fencing()
         .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
         .primitive("db", &[], "")
@@ -233,7 +233,7 @@ fn a_later_member_is_told_where_the_score_of_its_group_went() {
     let group = r#"<group id="g"><primitive id="a" class="ocf" provider="p" type="t"/>
         <primitive id="b" class="ocf" provider="p" type="t"/></group>"#;
     let ban = r#"<rsc_location id="l" rsc="g" node="one" score="-INFINITY"/>"#;
-    let explanation = explanation_of(&Small::of(1).resource(group).constraint(ban));
+    let explanation = explanation_of(&TestCluster::of(1).resource(group).constraint(ban));
     let texts = |id: &str| -> Vec<String> {
         let report = explanation.resources.iter().find(|report| &*report.id == id).expect(id);
         let steps = report.nodes[0].steps.iter().filter(|step| step.cause.kind == "location");

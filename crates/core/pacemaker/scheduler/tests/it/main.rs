@@ -1,4 +1,4 @@
-//! What the scheduler decides about small clusters.
+//! Tests of the scheduler's decisions on small clusters.
 
 mod claims;
 mod clones;

@@ -1,6 +1,6 @@
 //! Migrations that were interrupted, or that cannot be executed.
 
-use crate::cluster::{Small, entry, primitive};
+use crate::cluster::{TestCluster, entry, primitive};
 use crate::orders::assert_sequence;
 use crate::planned::{FAR, PLANNED, connection};
 use crate::roles::{ban, clone, cluster, does};
@@ -8,7 +8,7 @@ use crate::roles::{ban, clone, cluster, does};
 const MIGRATABLE: (&str, &str) = ("allow-migrate", "true");
 
 /// `vm` has left node one for node two, and `migrate_from` has not run yet.
-fn halfway(resource: &str, id: &str) -> Small {
+fn halfway(resource: &str, id: &str) -> TestCluster {
     let ends = "migrate_source='one' migrate_target='two' interval=";
     cluster(2)
         .resource(resource)

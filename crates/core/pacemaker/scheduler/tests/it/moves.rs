@@ -1,13 +1,13 @@
-//! One resource: where it is, where it goes.
+//! Starts, stops, moves and migrations of a single resource.
 
-use crate::cluster::{Small, done, entry};
+use crate::cluster::{TestCluster, entry, graph_actions};
 
 const EVERY_10S: &str =
     r#"<operations><op id="db-mon" name="monitor" interval="10s"/></operations>"#;
 
 #[test]
 fn what_is_nowhere_is_looked_for_and_started() {
-    let small = Small::of(2).primitive("db", &[], EVERY_10S);
+    let small = TestCluster::of(2).primitive("db", &[], EVERY_10S);
     assert_eq!(
         small.actions(),
         ["db_monitor_0 one", "db_monitor_0 two", "db_monitor_10000 one", "db_start_0 one"]
@@ -16,14 +16,16 @@ fn what_is_nowhere_is_looked_for_and_started() {
 
 #[test]
 fn what_runs_as_configured_is_left_alone() {
-    let small =
-        Small::of(2).primitive("db", &[], "").ran(0, "db", "monitor", 7).ran(1, "db", "start", 0);
+    let small = TestCluster::of(2)
+        .primitive("db", &[], "")
+        .ran(0, "db", "monitor", 7)
+        .ran(1, "db", "start", 0);
     assert_eq!(small.actions(), Vec::<String>::new());
 }
 
 #[test]
 fn a_ban_moves_it() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .primitive("db", &[], "")
         .ran(0, "db", "monitor", 7)
         .ran(1, "db", "start", 0)
@@ -34,7 +36,7 @@ fn a_ban_moves_it() {
 #[test]
 fn stickiness_outweighs_a_preference() {
     let small = |stickiness| {
-        Small::of(2)
+        TestCluster::of(2)
             .primitive("db", &[("resource-stickiness", stickiness)], "")
             .ran(0, "db", "monitor", 7)
             .ran(1, "db", "start", 0)
@@ -46,7 +48,7 @@ fn stickiness_outweighs_a_preference() {
 
 #[test]
 fn what_can_migrate_does() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .primitive("vm", &[("allow-migrate", "true")], "")
         .ran(0, "vm", "monitor", 7)
         .ran(1, "vm", "start", 0)
@@ -57,7 +59,7 @@ fn what_can_migrate_does() {
     );
 }
 
-/// The history of `vm`: task, number of the call, and when it was.
+/// The history of `vm`, from the task, call ID and time of each operation.
 fn vm(operations: &[(&str, u32, u32)]) -> String {
     let entry = |(task, call, at): &(&str, u32, u32)| {
         let id = if *task == "migrate_to" { "vm_migrate_to_0" } else { "vm_last_0" };
@@ -77,11 +79,12 @@ fn vm(operations: &[(&str, u32, u32)]) -> String {
     )
 }
 
-/// [MIGRATE-1] Its target was cleaned up, and the source has it again; the clocks differ.
+/// [MIGRATE-1] The target was cleaned up, the source has started the resource again, and the nodes'
+/// clocks differ.
 #[test]
 fn a_migration_that_was_given_up_does_not_go_on() {
     for behind in [0, 1_000] {
-        let small = Small::of(2)
+        let small = TestCluster::of(2)
             .primitive("vm", &[("allow-migrate", "true")], "")
             .history(0, vm(&[("migrate_to", 39, 1_699_999_000), ("start", 45, 1_699_999_002)]))
             .history(1, vm(&[("stop", 54, 1_699_999_001 - behind)]));
@@ -91,7 +94,7 @@ fn a_migration_that_was_given_up_does_not_go_on() {
 
 #[test]
 fn a_failed_start_is_not_tried_again_there() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .primitive("db", &[], "")
         .ran(1, "db", "monitor", 7)
         .ran(0, "db", "start", 1)
@@ -101,7 +104,7 @@ fn a_failed_start_is_not_tried_again_there() {
 
 #[test]
 fn what_is_unmanaged_is_not_touched() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .primitive("db", &[("is-managed", "false")], "")
         .ran(0, "db", "monitor", 7)
         .ran(1, "db", "start", 0)
@@ -111,19 +114,20 @@ fn what_is_unmanaged_is_not_touched() {
 
 #[test]
 fn what_left_the_configuration_is_stopped() {
-    let small = Small::of(1).ran(0, "old", "start", 0);
+    let small = TestCluster::of(1).ran(0, "old", "start", 0);
     assert_eq!(small.actions(), ["old_delete_0 one", "old_stop_0 one"]);
 }
 
 #[test]
 fn a_stopped_target_role_stops_it() {
-    let small =
-        Small::of(1).primitive("db", &[("target-role", "Stopped")], "").ran(0, "db", "start", 0);
+    let small = TestCluster::of(1)
+        .primitive("db", &[("target-role", "Stopped")], "")
+        .ran(0, "db", "start", 0);
     let mut plan = small.plan();
-    assert_eq!(done(&plan), ["db_stop_0 one"]);
+    assert_eq!(graph_actions(&plan), ["db_stop_0 one"]);
     let changes = plan.changes();
     assert_eq!(changes.len(), 1);
-    assert_eq!(changes[0].change, "Stop");
+    assert_eq!(changes[0].kind.as_str(), "Stop");
     assert_eq!(changes[0].reason.as_deref(), Some("node availability"));
 }
 
@@ -135,14 +139,18 @@ fn it_goes_where_there_is_room() {
             r#"<utilization id="n{node}"><nvpair id="n{node}-m" name="memory" value="{much}"/></utilization>"#
         )
     };
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .option("placement-strategy", "utilization")
         .option("enable-startup-probes", "false")
         .node_set(0, &has(0, 5))
         .node_set(1, &has(1, 15))
         .primitive("db", &[], needs);
     let plan = small.plan();
-    assert!(done(&plan).contains(&"db_start_0 two".to_owned()), "{:?}", done(&plan));
+    assert!(
+        graph_actions(&plan).contains(&"db_start_0 two".to_owned()),
+        "{:?}",
+        graph_actions(&plan)
+    );
     assert!(plan.told().iter().any(|line| line.to_string().contains("two capacity:")));
 }
 
@@ -154,7 +162,7 @@ fn a_migration_does_not_span_a_restart_of_the_targets_connection() {
         </instance_attributes></primitive>"#;
     let history = entry("far", "start", 0)
         .replace(r#""systole" type="Nothing""#, r#""pacemaker" type="remote""#);
-    let small = Small::of(1)
+    let small = TestCluster::of(1)
         .resource(connection)
         .history(0, history)
         .primitive("vm", &[("allow-migrate", "true")], "")

@@ -3,7 +3,7 @@
 use ha_xml::Form;
 use scheduler::Plan;
 
-use crate::cluster::{LOST, Small, done};
+use crate::cluster::{LOST, TestCluster, graph_actions};
 
 const ODD_NAMES: [&str; 5] = ["a=b", "a b", "drbd/0", "-x", ""];
 
@@ -25,7 +25,7 @@ fn an_unusable_parameter_is_reported_and_the_resource_starts() {
         odd_set("instance_attributes", "p"),
         odd_set("meta_attributes", "m")
     );
-    let plan = Small::of(1).primitive("a", &[], &more).plan();
+    let plan = TestCluster::of(1).primitive("a", &[], &more).plan();
     let graph = graph_text(&plan);
     assert!(graph.contains("a_start_0") && graph.contains(r#"<param name="1st" value="x"/>"#));
     let reports = plan.reports.list();
@@ -35,13 +35,13 @@ fn an_unusable_parameter_is_reported_and_the_resource_starts() {
 
 #[test]
 fn an_unusable_parameter_restarts_nothing() {
-    let small = Small::of(1).primitive("a", &[], &odd_set("instance_attributes", "p"));
-    assert_eq!(done(&small.ran(0, "a", "start", 0).plan()), [""; 0]);
+    let small = TestCluster::of(1).primitive("a", &[], &odd_set("instance_attributes", "p"));
+    assert_eq!(graph_actions(&small.ran(0, "a", "start", 0).plan()), [""; 0]);
 }
 
 #[test]
 fn a_node_is_fenced_whatever_attributes_it_has() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .fencing()
         .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
         .node_set(1, &odd_set("instance_attributes", "p"))
@@ -56,7 +56,7 @@ fn a_node_is_fenced_whatever_attributes_it_has() {
 #[test]
 fn the_case_of_an_action_does_not_matter() {
     let start = r#"<operations><op id="o" name="Start" interval="0" timeout="77"/></operations>"#;
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .fencing()
         .option("stonith-action", "Off")
         .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
@@ -71,6 +71,6 @@ fn the_case_of_an_action_does_not_matter() {
 fn white_space_around_a_parameter_name_is_ignored() {
     let set = r#"<instance_attributes id="p"><nvpair id="q" name="ip " value="1"/>
         </instance_attributes>"#;
-    let graph = graph_text(&Small::of(1).primitive("a", &[], set).plan());
+    let graph = graph_text(&TestCluster::of(1).primitive("a", &[], set).plan());
     assert!(graph.contains(r#" ip="1""#), "{graph}");
 }

@@ -1,15 +1,15 @@
-//! Nodes that leave, and nodes that are lost.
+//! Node shutdown, standby and fencing.
 
 use ha_xml::{Document, Form};
 use sched_model::Cluster;
 use scheduler::{Plan, Telling};
 
-use crate::cluster::{LOST, Small, done};
+use crate::cluster::{LOST, TestCluster, graph_actions};
 
 #[test]
 fn a_lost_node_is_fenced_before_its_resources_start_elsewhere() {
     let device = r#"<primitive id="fence" class="stonith" type="fence_nothing"/>"#;
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .fencing()
         .option("enable-startup-probes", "false")
         .resource(device)
@@ -17,32 +17,32 @@ fn a_lost_node_is_fenced_before_its_resources_start_elsewhere() {
         .state(1, LOST)
         .ran(1, "db", "start", 0);
     let mut plan = small.plan();
-    let done = done(&plan);
+    let done = graph_actions(&plan);
     for action in ["stonith-two-reboot two", "db_start_0 one", "db_stop_0"] {
         assert!(done.contains(&action.to_owned()), "{done:?}");
     }
     let changes = plan.node_changes();
     assert_eq!(changes[0].task, "Fence (reboot)");
-    assert_eq!(plan.changes().last().map(|change| change.change), Some("Move"));
+    assert_eq!(plan.changes().last().map(|change| change.kind.as_str()), Some("Move"));
 }
 
 #[test]
 fn a_node_that_leaves_is_emptied_first() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .primitive("db", &[], "")
         .attribute(1, "shutdown", "1700000000")
         .ran(0, "db", "monitor", 7)
         .ran(1, "db", "start", 0);
     let mut plan = small.plan();
-    assert_eq!(done(&plan), ["db_start_0 one", "db_stop_0 two", "do_shutdown-two two"]);
+    assert_eq!(graph_actions(&plan), ["db_start_0 one", "db_stop_0 two", "do_shutdown-two two"]);
     assert_eq!(plan.node_changes()[0].task, "Shutdown");
-    assert_eq!(plan.changes()[0].change, "Move");
+    assert_eq!(plan.changes()[0].kind.as_str(), "Move");
 }
 
 #[test]
 fn a_node_in_standby_runs_nothing() {
     let standby = r#"<instance_attributes id="s"><nvpair id="s-s" name="standby" value="on"/></instance_attributes>"#;
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .node_set(1, standby)
         .primitive("db", &[], "")
         .ran(0, "db", "monitor", 7)
@@ -52,9 +52,9 @@ fn a_node_in_standby_runs_nothing() {
 
 #[test]
 fn what_is_noticed_stands_before_the_scores() {
-    let small = Small::of(1).primitive("a", &[], "").ran(0, "a", "start", 0);
+    let small = TestCluster::of(1).primitive("a", &[], "").ran(0, "a", "start", 0);
     let text = small.parsed().to_text(Form::UNFORMATTED);
-    // A secret was changed, or taken out of the file.
+    // A private parameter was changed, or was masked when the input was sanitized.
     let text = text.replace(" op-digest=", r#" op-digest="0" op-secure-digest="#);
     let document = Document::parse(text.as_bytes()).unwrap();
     let told = |sanitized| {

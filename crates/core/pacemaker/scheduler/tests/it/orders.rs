@@ -2,16 +2,16 @@
 
 use transition::{Graph, Synapse};
 
-use crate::cluster::{Small, entry, primitive};
+use crate::cluster::{TestCluster, entry, primitive};
 
 /// One node with the promotable clone `dbs`, and `app`, which an order puts after it.
-fn database(notify: bool, order: &str) -> Small {
+fn database(notify: bool, order: &str) -> TestCluster {
     let clone = format!(
         "<clone id='dbs'><meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/>
         <nvpair id='n' name='notify' value='{notify}'/></meta_attributes>{}</clone>",
         primitive("db", &[], "")
     );
-    Small::of(1)
+    TestCluster::of(1)
         .option("enable-startup-probes", "false")
         .resource(&clone)
         .primitive("app", &[], "")
@@ -35,7 +35,7 @@ fn waits_for(graph: &Graph, then: &Synapse, first: &Synapse) -> bool {
 }
 
 /// Asserts that the graph has these actions, and that each waits for the one before it.
-pub(crate) fn assert_sequence(small: &Small, keys: &[&str]) {
+pub(crate) fn assert_sequence(small: &TestCluster, keys: &[&str]) {
     let plan = small.plan();
     let graph = plan.graph();
     let find = |key: &str| {
@@ -70,7 +70,7 @@ fn a_dependent_waits_for_a_pending_action() {
 fn no_action_waits_for_a_pending_start_that_is_not_repeated() {
     let pending = entry("db", "start", 193).replace("op-status=\"0\"", "op-status=\"-1\"");
     let unmanaged = primitive("db", &[("is-managed", "false")], "");
-    let plan = Small::of(1)
+    let plan = TestCluster::of(1)
         .resource(&format!("<group id='dbs'>{unmanaged}</group>"))
         .primitive("app", &[], "")
         .constraint("<rsc_order id='order' first='dbs' then='app'/>")
@@ -111,7 +111,7 @@ fn a_one_way_order_does_not_block_a_stop_after_its_first_action() {
 
 #[test]
 fn a_serialized_action_does_not_wait_for_a_blocked_one() {
-    let small = Small::of(1)
+    let small = TestCluster::of(1)
         .primitive("base", &[("target-role", "Stopped")], "")
         .primitive("blocked", &[], "")
         .primitive("app", &[], "")

@@ -1,12 +1,12 @@
 //! Constraints that form exponentially many paths are planned in bounded time [COLOCATION-2].
 
-use crate::cluster::{Small, done};
+use crate::cluster::{TestCluster, graph_actions};
 
 const COUNT: usize = 60;
 
 /// A cluster of two nodes with the primitives `r0`, `r1` and so on.
-fn resources(count: usize) -> Small {
-    let small = Small::of(2).option("enable-startup-probes", "false");
+fn resources(count: usize) -> TestCluster {
+    let small = TestCluster::of(2).option("enable-startup-probes", "false");
     (0..count).fold(small, |small, number| small.primitive(&format!("r{number}"), &[], ""))
 }
 
@@ -29,7 +29,7 @@ fn is_approximated(plan: &scheduler::Plan) -> bool {
 #[test]
 fn a_negative_set_without_preferences_is_exact() {
     let plan = resources(30).constraint(&keep_apart(30)).plan();
-    assert_eq!((done(&plan).len(), is_approximated(&plan)), (30, false));
+    assert_eq!((graph_actions(&plan).len(), is_approximated(&plan)), (30, false));
 }
 
 #[test]
@@ -41,7 +41,7 @@ fn a_negative_set_with_preferences_is_exact_while_it_is_small() {
             ))
         });
         let plan = small.constraint(&keep_apart(count)).plan();
-        let actions = done(&plan);
+        let actions = graph_actions(&plan);
         assert_eq!((actions.len(), is_approximated(&plan)), (count, approximated));
         for node in [" one", " two"] {
             assert!(actions.iter().any(|action| action.ends_with(node)), "{actions:?}");

@@ -2,7 +2,7 @@
 
 use pcmk_types::Task;
 
-use crate::cluster::{LOST, Small, entry, primitive};
+use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::assert_sequence;
 
 #[cfg(debug_assertions)]
@@ -20,8 +20,8 @@ pub(crate) const RULES: [fn(); 8] = [
 pub(crate) const PLANNED: &str = "<planner/>";
 pub(crate) const FAR: &str = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
 
-pub(crate) fn without_probes(nodes: usize) -> Small {
-    Small::of(nodes).option("enable-startup-probes", "false")
+pub(crate) fn without_probes(nodes: usize) -> TestCluster {
+    TestCluster::of(nodes).option("enable-startup-probes", "false")
 }
 
 pub(crate) fn collective(kind: &str, id: &str, meta: &[(&str, &str)], inner: &str) -> String {
@@ -45,7 +45,7 @@ pub(crate) fn cpu(id: &str, amount: u32) -> String {
 }
 
 /// The starts and stops, and the migrations.
-pub(crate) fn changes(small: &Small) -> Vec<String> {
+pub(crate) fn changes(small: &TestCluster) -> Vec<String> {
     let is_change =
         |it: &String| ["_start_0 ", "_stop_0 ", "migrate"].iter().any(|x| it.contains(x));
     small.actions().into_iter().filter(is_change).collect()
@@ -107,7 +107,7 @@ fn a_loop_through_a_guest_and_its_capacity_is_broken() {
 }
 
 /// A clone with notifications that runs on `one` and on `far`, whose host `two` is lost.
-fn hostless(small: Small) -> Small {
+fn hostless(small: TestCluster) -> TestCluster {
     let connection =
         entry("far", "start", 0).replace("systole", "pacemaker").replace("Nothing", "remote");
     let state = format!(
@@ -129,14 +129,15 @@ fn hostless(small: Small) -> Small {
 
 #[test]
 fn a_remote_node_without_a_host_is_not_notified() {
-    let actions = hostless(Small::of(2).fencing().without_quorum()).actions();
+    let actions = hostless(TestCluster::of(2).fencing().without_quorum()).actions();
     assert!(actions.contains(&"db_stop_0 one".to_owned()), "{actions:?}");
     assert!(!actions.iter().any(|it| it.ends_with(" far")), "{actions:?}");
 }
 
 #[test]
 fn a_remote_node_is_notified_through_its_new_connection() {
-    let small = hostless(Small::of(2).fencing()).constraint(&location("dbs", "one", "-INFINITY"));
+    let small =
+        hostless(TestCluster::of(2).fencing()).constraint(&location("dbs", "one", "-INFINITY"));
     let plan = small.plan();
     let all = &plan.graph().synapses;
     let start = all.iter().find(|it| &*it.actions[0].header.key == "far_start_0").unwrap();
@@ -263,7 +264,7 @@ fn a_resource_does_not_start_where_it_would_not_stay() {
 
 #[test]
 fn a_dependent_on_a_node_without_a_host_does_not_delay_a_stop_without_quorum() {
-    let small = hostless(Small::of(2).fencing().without_quorum())
+    let small = hostless(TestCluster::of(2).fencing().without_quorum())
         .primitive("base", &[], "")
         .constraint("<rsc_order id='o' first='base' then='dbs'/>")
         .ran(0, "base", "start", 0);

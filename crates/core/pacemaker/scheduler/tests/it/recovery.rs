@@ -1,12 +1,12 @@
 //! With an input from the planner, no recovery or stop waits for something that may never happen.
 
-use crate::cluster::{Small, entry};
+use crate::cluster::{TestCluster, entry};
 use crate::planned::{FAR, PLANNED, connection, location, without_probes};
 
 const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_x'/>";
 
 /// `db` with a monitor that failed long before the input, and with these further entries.
-fn failed_monitor(meta: &[(&str, &str)], later: &str) -> Small {
+fn failed_monitor(meta: &[(&str, &str)], later: &str) -> TestCluster {
     let failure = "<lrm_rsc_op id='db_last_failure_0' operation_key='db_monitor_9000' \
         operation='monitor' interval='9000' call-id='3' rc-code='7' op-status='0' \
         last-rc-change='1699999010' transition-key='2:1:0:x' transition-magic='0:7;2:1:0:x'/>";
@@ -18,7 +18,7 @@ fn failed_monitor(meta: &[(&str, &str)], later: &str) -> Small {
 /// [SCHED-53]
 #[test]
 fn a_failed_monitor_expires_only_after_its_recovery() {
-    let is_failed = |small: Small| {
+    let is_failed = |small: TestCluster| {
         let plan = small.plan();
         plan.top.iter().any(|rsc| plan[*rsc].is(sched_model::RscFlags::FAILED))
     };
@@ -65,7 +65,7 @@ fn a_resource_does_not_wait_for_a_fenced_remote_node() {
 #[test]
 fn a_stop_does_not_wait_for_the_unfencing_of_a_dependents_probe() {
     let stops_at_once = |planner| {
-        let plan = Small::of(2)
+        let plan = TestCluster::of(2)
             .fencing()
             .resource(DEVICE)
             .primitive("disk", &[], "")

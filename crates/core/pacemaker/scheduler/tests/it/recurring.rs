@@ -4,7 +4,7 @@ use ha_xml::{Document, Form};
 use sched_model::Cluster;
 use scheduler::{Plan, Telling};
 
-use crate::cluster::{done, entry, primitive, view};
+use crate::cluster::{entry, graph_actions, primitive, view};
 use crate::roles::{clone, cluster, does};
 
 const MONITOR: &str = "<operations><op id='m' name='monitor' interval='10'/></operations>";
@@ -67,7 +67,7 @@ fn a_failure_on_a_remote_node_is_recovered_if_its_host_is_listed_after_it() {
     );
     let cib = Document::parse(cib.replace(host, &remote).as_bytes()).unwrap();
     let cluster = Cluster::unpack_at(&cib, view(1_700_000_000, false)).unwrap();
-    let actions = done(&Plan::make(cluster, Telling::default()));
+    let actions = graph_actions(&Plan::make(cluster, Telling::default()));
     assert!(actions.contains(&"app_stop_0 far".into()), "{actions:?}");
 }
 

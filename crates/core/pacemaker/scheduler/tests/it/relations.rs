@@ -1,15 +1,15 @@
-//! Resources that depend on each other.
+//! Orderings, colocations, groups, tickets and patterns.
 
 use scheduler::Told;
 
-use crate::cluster::{Small, primitive};
+use crate::cluster::{TestCluster, primitive};
 
-fn quiet(nodes: usize) -> Small {
-    Small::of(nodes).option("enable-startup-probes", "false")
+fn without_probes(nodes: usize) -> TestCluster {
+    TestCluster::of(nodes).option("enable-startup-probes", "false")
 }
 
 /// Whether an action of the graph waits for another.
-fn waits(small: &Small, then: &str, first: &str) -> bool {
+fn waits(small: &TestCluster, then: &str, first: &str) -> bool {
     let plan = small.plan();
     let graph = plan.graph();
     let number = graph
@@ -29,7 +29,7 @@ fn waits(small: &Small, then: &str, first: &str) -> bool {
 
 #[test]
 fn an_order_makes_one_wait_for_the_other() {
-    let small = quiet(1)
+    let small = without_probes(1)
         .primitive("a", &[], "")
         .primitive("b", &[], "")
         .constraint(r#"<rsc_order id="o" first="b" then="a"/>"#);
@@ -39,7 +39,7 @@ fn an_order_makes_one_wait_for_the_other() {
 
 #[test]
 fn an_order_of_what_cannot_start_blocks() {
-    let small = quiet(1)
+    let small = without_probes(1)
         .primitive("a", &[], "")
         .primitive("b", &[("target-role", "Stopped")], "")
         .constraint(r#"<rsc_order id="o" first="b" then="a"/>"#);
@@ -48,7 +48,7 @@ fn an_order_of_what_cannot_start_blocks() {
 
 #[test]
 fn colocated_resources_are_on_one_node() {
-    let small = quiet(2)
+    let small = without_probes(2)
         .primitive("a", &[], "")
         .primitive("b", &[], "")
         .constraint(r#"<rsc_location id="l" rsc="a" node="two" score="10"/>"#)
@@ -58,7 +58,7 @@ fn colocated_resources_are_on_one_node() {
 
 #[test]
 fn what_must_be_apart_is_apart() {
-    let small = quiet(2)
+    let small = without_probes(2)
         .primitive("a", &[], "")
         .primitive("b", &[], "")
         .constraint(r#"<rsc_location id="l" rsc="b" node="one" score="10"/>"#)
@@ -69,10 +69,11 @@ fn what_must_be_apart_is_apart() {
 
 #[test]
 fn in_a_set_a_member_of_a_clone_is_apart_from_all() {
-    // So it waits for the other in its turn, which has not been kept from anywhere then.
+    // If the set names the primitive, the clone avoids `a` too. It then waits for `a` to be
+    // assigned, and does not lower the scores of `a`.
     for (name, score) in [("copies", -70), ("copy", 0)] {
         let copy = primitive("copy", &[], "");
-        let small = quiet(2)
+        let small = without_probes(2)
             .resource(&format!(r#"<clone id="copies">{copy}</clone>"#))
             .primitive("a", &[], "")
             .constraint(r#"<rsc_location id="l" rsc="a" node="two" score="10"/>"#)
@@ -93,7 +94,7 @@ fn in_a_set_a_member_of_a_clone_is_apart_from_all() {
 #[test]
 fn a_group_starts_in_turn_on_one_node() {
     let members = [primitive("ip", &[], ""), primitive("web", &[], "")].concat();
-    let small = quiet(2)
+    let small = without_probes(2)
         .resource(&format!(r#"<group id="site">{members}</group>"#))
         .constraint(r#"<rsc_location id="l" rsc="site" node="two" score="10"/>"#);
     assert_eq!(
@@ -107,7 +108,7 @@ fn a_group_starts_in_turn_on_one_node() {
 #[test]
 fn a_lost_ticket_stops_what_needs_it() {
     let small = |granted: &str| {
-        quiet(1)
+        without_probes(1)
             .primitive("db", &[], "")
             .ran(0, "db", "start", 0)
             .constraint(r#"<rsc_ticket id="t" ticket="site" rsc="db" loss-policy="stop"/>"#)
@@ -121,9 +122,10 @@ fn a_lost_ticket_stops_what_needs_it() {
 
 #[test]
 fn a_pattern_bans_what_it_matches() {
-    let small = quiet(1).primitive("web-1", &[], "").primitive("db-1", &[], "").constraint(
-        r#"<rsc_location id="l" rsc-pattern="^web-[0-9]+$" node="one" score="-INFINITY"/>"#,
-    );
+    let small =
+        without_probes(1).primitive("web-1", &[], "").primitive("db-1", &[], "").constraint(
+            r#"<rsc_location id="l" rsc-pattern="^web-[0-9]+$" node="one" score="-INFINITY"/>"#,
+        );
     assert_eq!(small.actions(), ["db-1_start_0 one"]);
 }
 
@@ -132,12 +134,12 @@ fn patterns_are_posix_extended_expressions() {
     let preferring_two = |id: &str, pattern: &str| {
         let location =
             format!(r#"<rsc_location id="l" rsc-pattern="{pattern}" node="two" score="100"/>"#);
-        quiet(2).primitive(id, &[], "").constraint(&location).actions()
+        without_probes(2).primitive(id, &[], "").constraint(&location).actions()
     };
     assert_eq!(preferring_two("web1", r"^web\w+"), ["web1_start_0 two"]);
     let long = "customerportalproductiondatabaseprimaryfile";
     assert_eq!(preferring_two(long, "^([a-z]+-?)+_ip$"), [format!("{long}_start_0 one")]);
-    let small = quiet(2)
+    let small = without_probes(2)
         .primitive("webdb1", &[], "")
         .attribute(0, "s-web", "100")
         .attribute(1, "s-webdb", "100")

@@ -1,10 +1,10 @@
 //! Orders and colocations that involve promoted roles, instance counts and interleaving.
 
-use crate::cluster::{LOST, Small, entry, primitive};
+use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::assert_sequence;
 
-pub(crate) fn cluster(nodes: usize) -> Small {
-    Small::of(nodes).option("enable-startup-probes", "false")
+pub(crate) fn cluster(nodes: usize) -> TestCluster {
+    TestCluster::of(nodes).option("enable-startup-probes", "false")
 }
 
 pub(crate) fn clone(id: &str, meta: &[(&str, &str)], child: &str) -> String {
@@ -46,7 +46,7 @@ pub(crate) fn ban(rsc: &str, node: &str) -> String {
 }
 
 /// Whether an action's key and node contain this text.
-pub(crate) fn does(small: &Small, text: &str) -> bool {
+pub(crate) fn does(small: &TestCluster, text: &str) -> bool {
     small.actions().iter().any(|action| action.contains(text))
 }
 
@@ -99,7 +99,7 @@ fn without_quorum_a_stop_does_not_wait_for_a_lost_node() {
         (format!("<group id='dbs'>{}</group>", primitive("db", &[], "")), "dbs", "start"),
     ];
     for (xml, id, task) in dependents {
-        let small = Small::of(2)
+        let small = TestCluster::of(2)
             .fencing()
             .without_quorum()
             .resource("<primitive id='fence' class='stonith' type='fence_dummy'/>")

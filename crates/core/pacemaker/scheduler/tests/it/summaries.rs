@@ -4,7 +4,7 @@ use ha_xml::Document;
 use sched_model::Cluster;
 use scheduler::{Plan, Summary, Telling};
 
-use crate::cluster::{LOST, Small, primitive, view};
+use crate::cluster::{LOST, TestCluster, primitive, view};
 
 const DEVICE: &str = r#"<primitive id="f" class="stonith" type="fence_x"/>"#;
 const DISABLED: &[(&str, &str)] = &[("target-role", "Stopped")];
@@ -26,16 +26,16 @@ fn text_in(document: &Document, id: &str) -> Vec<String> {
     lines(plan.summary(report))
 }
 
-fn text(small: &Small, id: &str) -> Vec<String> {
+fn text(small: &TestCluster, id: &str) -> Vec<String> {
     text_in(&small.parsed(), id)
 }
 
-fn web(nodes: usize) -> Small {
-    Small::of(nodes).primitive("web", &[], "")
+fn web(nodes: usize) -> TestCluster {
+    TestCluster::of(nodes).primitive("web", &[], "")
 }
 
 /// Two nodes, with web running on the first.
-fn running_web() -> Small {
+fn running_web() -> TestCluster {
     web(2).ran(0, "web", "start", 0)
 }
 
@@ -60,7 +60,7 @@ fn failed_start(status: i32, rc: i32) -> String {
 fn stopped_by_target_role() {
     let ban = r#"<rsc_location id="l" rsc="web" node="one" score="-INFINITY"/>"#;
     assert_eq!(
-        text(&Small::of(2).primitive("web", DISABLED, "").constraint(ban), "web"),
+        text(&TestCluster::of(2).primitive("web", DISABLED, "").constraint(ban), "web"),
         [
             "web is stopped and will stay stopped: its target-role is Stopped.",
             "In addition, location constraint l bans it from one",
@@ -77,7 +77,7 @@ fn an_inherited_target_role_names_the_group() {
         primitive("web", &[], "")
     );
     assert_eq!(
-        text(&Small::of(2).resource(&group).ran(0, "web", "start", 0), "web"),
+        text(&TestCluster::of(2).resource(&group).ran(0, "web", "start", 0), "web"),
         [
             "web is running on one and will be stopped: the target-role of g is Stopped.",
             "To start it, run `crm_resource -r g --meta -p target-role -v Started`.",
@@ -115,7 +115,7 @@ fn a_start_that_timed_out() {
 
 #[test]
 fn the_fail_count_reached_the_threshold() {
-    let small = Small::of(1)
+    let small = TestCluster::of(1)
         .primitive("web", &[("migration-threshold", "2")], "")
         .history(0, failed_start(0, 1))
         .attribute(0, "fail-count-web#start_0", "2");
@@ -173,7 +173,7 @@ fn moved_by_the_administrator() {
 
 #[test]
 fn kept_in_place_by_stickiness() {
-    let small = Small::of(2)
+    let small = TestCluster::of(2)
         .primitive("web", &[("resource-stickiness", "100")], "")
         .ran(0, "web", "start", 0)
         .constraint(r#"<rsc_location id="l" rsc="web" node="two" score="50"/>"#);
@@ -247,7 +247,7 @@ fn its_node_is_in_standby() {
 fn no_node_has_the_capacity() {
     let needs = r#"<utilization id="u"><nvpair id="m" name="memory" value="4"/></utilization>"#;
     let small =
-        Small::of(2).option("placement-strategy", "utilization").primitive("web", &[], needs);
+        TestCluster::of(2).option("placement-strategy", "utilization").primitive("web", &[], needs);
     assert_eq!(
         text(&small, "web"),
         [
@@ -260,7 +260,7 @@ fn no_node_has_the_capacity() {
 
 #[test]
 fn unmanaged() {
-    let small = Small::of(2).primitive("web", &[("is-managed", "false")], "");
+    let small = TestCluster::of(2).primitive("web", &[("is-managed", "false")], "");
     assert_eq!(
         text(&small.ran(0, "web", "start", 0), "web"),
         [
@@ -287,7 +287,7 @@ fn without_a_fence_device() {
 fn a_clone_instance_without_a_node() {
     let clone = format!(r#"<clone id="c">{}</clone>"#, primitive("web", &[], ""));
     assert_eq!(
-        text(&Small::of(2).resource(&clone).attribute(1, "standby", "on"), "web:1"),
+        text(&TestCluster::of(2).resource(&clone).attribute(1, "standby", "on"), "web:1"),
         [
             "web:1 is stopped and cannot start on any node: two is in standby; c has reached its \
              instance limit on one.",
@@ -297,13 +297,13 @@ fn a_clone_instance_without_a_node() {
 }
 
 /// A promotable clone with one running instance.
-fn promotable() -> Small {
+fn promotable() -> TestCluster {
     let clone = format!(
         r#"<clone id="c"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/>
         <nvpair id="s" name="resource-stickiness" value="1"/></meta_attributes>{}</clone>"#,
         primitive("db", &[], "")
     );
-    Small::of(1).resource(&clone).ran(0, "db", "start", 0)
+    TestCluster::of(1).resource(&clone).ran(0, "db", "start", 0)
 }
 
 #[test]
@@ -405,7 +405,7 @@ fn a_rule_points_to_the_node_attribute_that_it_tests() {
 #[test]
 fn on_fail_stop_is_named() {
     let start = r#"<operations><op id="s" name="start" interval="0" on-fail="stop"/></operations>"#;
-    let small = Small::of(2).primitive("web", &[], start).history(0, failed_start(0, 1));
+    let small = TestCluster::of(2).primitive("web", &[], start).history(0, failed_start(0, 1));
     assert_eq!(
         text(&small, "web")[0],
         "web is stopped and cannot start on any node: its start on one returned \"error\", and \

@@ -1,4 +1,4 @@
-//! Colocations.
+//! Unpacks `rsc_colocation` constraints.
 
 use std::sync::Arc;
 
@@ -10,15 +10,15 @@ use sched_model::report::Once;
 use sched_model::{Relation, Role, RscIdx, report};
 
 use super::ConstraintUnpacker;
-use super::sets::{Named, Set};
-use crate::common::nodes::score_of;
+use super::sets::{Operands, ResourceSet};
+use crate::common::nodes::parse_score_or_zero;
 use crate::constraints::{AddOrderings, Colocation};
 
-const TAGS: &str = "unpack_colocation_tags";
+const TAGS_LOG_FUNCTION: &str = "unpack_colocation_tags";
 
-/// What all colocations of one constraint have in common.
+/// The attributes that all colocations from one constraint share.
 #[derive(Clone, Copy)]
-struct Common<'a> {
+struct ConstraintAttrs<'a> {
     id: &'a str,
     score: i32,
     influence: Option<&'a str>,
@@ -34,19 +34,19 @@ impl ConstraintUnpacker<'_> {
         if self.rejects_values(xml, xml.attr("score"), &roles) {
             return;
         }
-        let score = xml.attr("score").map_or(0, |score| score_of(self.cluster, score));
+        let score = xml.attr("score").map_or(0, |score| parse_score_or_zero(self.cluster, score));
         let id = xml.attr("id").unwrap_or_default();
         let influence = xml.attr("influence");
-        let common = Common { id, score, influence, source: Some(xml.id()) };
-        match self.colocated(xml) {
-            Named::Nothing => {}
-            Named::Simple => self.unpack_simple_colocation(xml, common),
-            Named::Sets(sets) => {
-                let mut last: Option<Set> = None;
+        let attrs = ConstraintAttrs { id, score, influence, source: Some(xml.id()) };
+        match self.colocation_operands(xml) {
+            Operands::Invalid => {}
+            Operands::Simple => self.unpack_simple_colocation(xml, attrs),
+            Operands::Sets(sets) => {
+                let mut last: Option<ResourceSet> = None;
                 for set in sets {
-                    self.colocate_set(&set, common);
+                    self.colocate_set(&set, attrs);
                     if let Some(last) = &last {
-                        self.colocate_sets(last, &set, common);
+                        self.colocate_sets(last, &set, attrs);
                     }
                     last = Some(set);
                 }
@@ -54,21 +54,23 @@ impl ConstraintUnpacker<'_> {
         }
     }
 
-    fn colocated(&self, xml: NodeRef<'_>) -> Named {
+    /// Resolves what the constraint names. A tag or template on one side turns both sides into
+    /// sets.
+    fn colocation_operands(&self, xml: NodeRef<'_>) -> Operands {
         if xml.child("resource_set").is_some() {
-            return self.read_sets(xml).map_or(Named::Nothing, Named::Sets);
+            return self.read_sets(xml).map_or(Operands::Invalid, Operands::Sets);
         }
         let (Some(rsc), Some(with)) = (xml.attr("rsc"), xml.attr("with-rsc")) else {
-            return Named::Simple;
+            return Operands::Simple;
         };
-        let known = (self.constrained(rsc).is_some(), self.constrained(with).is_some());
+        let known = (self.find_resource(rsc).is_some(), self.find_resource(with).is_some());
         if known == (true, true) {
-            return Named::Simple;
+            return Operands::Simple;
         }
         for (name, known) in [(rsc, known.0), (with, known.1)] {
-            if !known && self.stands_for(name).is_none() {
-                self.no_such(TAGS, xml, name);
-                return Named::Nothing;
+            if !known && self.expand_tag(name).is_none() {
+                self.report_invalid_reference(TAGS_LOG_FUNCTION, xml, name);
+                return Operands::Invalid;
             }
         }
         if known == (false, false) {
@@ -76,22 +78,22 @@ impl ConstraintUnpacker<'_> {
             let text = format!(
                 "Ignoring constraint '{id}' because two templates or tags cannot be colocated"
             );
-            self.cluster.reports.config_error(TAGS, text);
-            return Named::Nothing;
+            self.cluster.reports.config_error(TAGS_LOG_FUNCTION, text);
+            return Operands::Invalid;
         }
         let dependent = self.side_as_set(rsc, xml.attr("rsc-role"), false);
         let primary = self.side_as_set(with, xml.attr("with-rsc-role"), false);
         match (dependent, primary) {
-            (Some(dependent), Some(primary)) => Named::Sets(vec![dependent, primary]),
-            _ => Named::Nothing,
+            (Some(dependent), Some(primary)) => Operands::Sets(vec![dependent, primary]),
+            _ => Operands::Invalid,
         }
     }
 
-    fn unpack_simple_colocation(&mut self, xml: NodeRef<'_>, common: Common<'_>) {
-        const PLACE: &str = "unpack_simple_colocation";
+    fn unpack_simple_colocation(&mut self, xml: NodeRef<'_>, attrs: ConstraintAttrs<'_>) {
+        const LOG_FUNCTION: &str = "unpack_simple_colocation";
         for name in ["rsc-instance", "with-rsc-instance"] {
             if xml.attr(name).is_some() {
-                self.cluster.reports.once(Once::ColocationInstance, PLACE, || {
+                self.cluster.reports.once(Once::ColocationInstance, LOG_FUNCTION, || {
                     format!(
                         "Support for {name} is deprecated and will be removed in a future release"
                     )
@@ -99,32 +101,38 @@ impl ConstraintUnpacker<'_> {
             }
         }
         let names = ("rsc", "rsc-instance");
-        let Some(dependent) = self.side(xml, PLACE, names, report::Kind::ConfigError) else {
+        let Some(dependent) =
+            self.resolve_side(xml, LOG_FUNCTION, names, report::Kind::ConfigError)
+        else {
             return;
         };
         let names = ("with-rsc", "with-rsc-instance");
-        let Some(primary) = self.side(xml, PLACE, names, report::Kind::ConfigError) else { return };
+        let Some(primary) = self.resolve_side(xml, LOG_FUNCTION, names, report::Kind::ConfigError)
+        else {
+            return;
+        };
         if xml.attr("symmetrical").and_then(parse_boolean) == Some(true) {
             let text = "The colocation constraint 'symmetrical' attribute has been removed";
-            self.cluster.reports.config_warning(PLACE, text);
+            self.cluster.reports.config_warning(LOG_FUNCTION, text);
         }
-        let made = Colocation {
+        let colocation = Colocation {
             attribute: xml.attr("node-attribute").unwrap_or("#uname").into(),
-            ..self.configured(dependent, primary, common.score, common)
+            ..self.new_colocation(dependent, primary, attrs.score, attrs)
         };
         self.add_colocation(Colocation {
             dependent_role: self.colocation_role(xml.attr("rsc-role")),
             primary_role: self.colocation_role(xml.attr("with-rsc-role")),
-            ..made
+            ..colocation
         });
     }
 
-    fn configured(
+    /// A colocation for any role and by node name, which the caller adjusts.
+    fn new_colocation(
         &self,
         dependent: RscIdx,
         primary: RscIdx,
         score: i32,
-        common: Common<'_>,
+        attrs: ConstraintAttrs<'_>,
     ) -> Colocation {
         Colocation {
             dependent,
@@ -133,15 +141,20 @@ impl ConstraintUnpacker<'_> {
             dependent_role: Role::Unknown,
             primary_role: Role::Unknown,
             attribute: "#uname".into(),
-            influence: self.influences(common.id, dependent, common.influence),
+            influence: self.parse_influence(attrs.id, dependent, attrs.influence),
             explicit: true,
-            source: common.source,
+            source: attrs.source,
             set: None,
         }
     }
 
-    fn colocate_set(&mut self, set: &Set, common: Common<'_>) {
-        let score = set.score.as_ref().map_or(common.score, |score| score_of(self.cluster, score));
+    /// Colocates the members of a sequential set. With a positive score they form a chain, and with
+    /// a negative one each avoids all earlier members.
+    fn colocate_set(&mut self, set: &ResourceSet, attrs: ConstraintAttrs<'_>) {
+        let score = set
+            .score
+            .as_ref()
+            .map_or(attrs.score, |score| parse_score_or_zero(self.cluster, score));
         if score == 0 || set.sequential == Some(false) {
             return;
         }
@@ -159,7 +172,7 @@ impl ConstraintUnpacker<'_> {
         }
         let mut last: Option<RscIdx> = None;
         for member in &set.members {
-            let Some(rsc) = self.constrained(member) else {
+            let Some(rsc) = self.find_resource(member) else {
                 let text = format!(
                     "Ignoring {member} and later resources in set {}: No such resource",
                     set.id
@@ -167,15 +180,15 @@ impl ConstraintUnpacker<'_> {
                 self.cluster.reports.config_error("unpack_colocation_set", text);
                 return;
             };
-            let influence = self.influences(common.id, rsc, common.influence);
+            let influence = self.parse_influence(attrs.id, rsc, attrs.influence);
             let add = |this: &mut Self, dependent, primary| {
-                let made = this.configured(dependent, primary, score, common);
+                let colocation = this.new_colocation(dependent, primary, score, attrs);
                 this.add_colocation(Colocation {
                     dependent_role: role,
                     primary_role: role,
                     influence,
                     set: set.source,
-                    ..made
+                    ..colocation
                 });
             };
             if score > 0 {
@@ -185,11 +198,11 @@ impl ConstraintUnpacker<'_> {
                     None => {}
                 }
             } else {
-                // Apart from all that are named before it is named itself. What is known by
-                // its clone's name never is, and is kept apart from all.
+                // The list ends at the resource's own ID. A member that resolves to its clone never
+                // matches, so it avoids all members of the set.
                 let own = Arc::clone(&self.cluster[rsc].id);
                 for other in set.members.iter().take_while(|name| ***name != *own) {
-                    if let Some(other) = self.constrained(other) {
+                    if let Some(other) = self.find_resource(other) {
                         add(self, rsc, other);
                     }
                 }
@@ -198,40 +211,52 @@ impl ConstraintUnpacker<'_> {
         }
     }
 
-    fn colocate_sets(&mut self, set1: &Set, set2: &Set, common: Common<'_>) {
-        if common.score == 0 {
+    /// Colocates the members of `set1` with those of `set2`.
+    fn colocate_sets(
+        &mut self,
+        set1: &ResourceSet,
+        set2: &ResourceSet,
+        attrs: ConstraintAttrs<'_>,
+    ) {
+        if attrs.score == 0 {
             return;
         }
-        let in_turn = |set: &Set| set.sequential != Some(false);
-        let known = |this: &Self, set: &Set| -> Vec<RscIdx> {
-            set.members.iter().filter_map(|member| this.constrained(member)).collect()
+        let is_sequential = |set: &ResourceSet| set.sequential != Some(false);
+        let known = |this: &Self, set: &ResourceSet| -> Vec<RscIdx> {
+            set.members.iter().filter_map(|member| this.find_resource(member)).collect()
         };
         let (mut dependents, mut primaries) = (known(self, set1), known(self, set2));
-        // Of a set in turn, the first depends, and the last is what is depended on.
-        if in_turn(set1) {
+        // A sequential set is represented by its first member as the dependent, and by its last
+        // member as the primary.
+        if is_sequential(set1) {
             let Some(first) = set1.members.first() else { return };
             let Some(first) = self.end_of_set((set1, set2), ("first", first)) else { return };
             dependents = vec![first];
         }
-        if in_turn(set2) {
+        if is_sequential(set2) {
             let Some(last) = set2.members.last() else { return };
             let Some(last) = self.end_of_set((set1, set2), ("last", last)) else { return };
             primaries = vec![last];
         }
         for dependent in dependents {
             for primary in primaries.clone() {
-                let made = self.configured(dependent, primary, common.score, common);
+                let colocation = self.new_colocation(dependent, primary, attrs.score, attrs);
                 self.add_colocation(Colocation {
                     dependent_role: self.colocation_role(set1.role.as_deref()),
                     primary_role: self.colocation_role(set2.role.as_deref()),
-                    ..made
+                    ..colocation
                 });
             }
         }
     }
 
-    fn end_of_set(&self, (set1, set2): (&Set, &Set), (end, name): (&str, &str)) -> Option<RscIdx> {
-        let found = self.constrained(name);
+    /// Looks up the first or last member of a set, and reports it if it does not exist.
+    fn end_of_set(
+        &self,
+        (set1, set2): (&ResourceSet, &ResourceSet),
+        (end, name): (&str, &str),
+    ) -> Option<RscIdx> {
+        let found = self.find_resource(name);
         if found.is_none() {
             let text = format!(
                 "Ignoring colocation of set {} with set {} because {end} resource {name} not found",
@@ -250,13 +275,20 @@ impl ConstraintUnpacker<'_> {
         let Colocation { dependent, primary, dependent_role, primary_role, score, .. } = colocation;
         self.constraints.colocations.add(self.cluster, colocation);
         if score <= -INFINITY {
-            self.order_apart(dependent, dependent_role, primary, primary_role);
-            self.order_apart(primary, primary_role, dependent, dependent_role);
+            self.order_anti_colocation(dependent, dependent_role, primary, primary_role);
+            self.order_anti_colocation(primary, primary_role, dependent, dependent_role);
         }
     }
 
-    /// What must not be together is stopped before the other is started.
-    fn order_apart(&mut self, first: RscIdx, first_role: Role, then: RscIdx, then_role: Role) {
+    /// With a mandatory anti-colocation, `first` leaves its role on a node before `then` enters its
+    /// own role there.
+    fn order_anti_colocation(
+        &mut self,
+        first: RscIdx,
+        first_role: Role,
+        then: RscIdx,
+        then_role: Role,
+    ) {
         let first_tasks: &[Task] = match first_role {
             Role::Promoted => &[Task::Demote],
             Role::Unpromoted => &[Task::Stop, Task::Promote],
@@ -269,15 +301,13 @@ impl ConstraintUnpacker<'_> {
         };
         for first_task in first_tasks {
             for then_task in then_tasks {
-                let how = Relation::IF_REQUIRED_ON_SAME_NODE;
-                self.order_tasks(first, first_task.clone(), then, then_task.clone(), how);
+                let relation = Relation::IF_REQUIRED_ON_SAME_NODE;
+                self.order_tasks(first, first_task.clone(), then, then_task.clone(), relation);
             }
         }
     }
-}
 
-impl ConstraintUnpacker<'_> {
-    /// The role that a colocation is about: running is no limit.
+    /// Parses a role. `Started` restricts nothing, so it becomes `Role::Unknown`.
     fn colocation_role(&self, word: Option<&str>) -> Role {
         match self.cluster.role_named(word) {
             Role::Started => Role::Unknown,

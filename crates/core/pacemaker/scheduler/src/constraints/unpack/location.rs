@@ -1,4 +1,4 @@
-//! Locations.
+//! Unpacks `rsc_location` constraints, and turns node health into locations.
 
 use ha_xml::NodeRef;
 use pcmk_types::boolean::is_true;
@@ -11,19 +11,30 @@ use sched_model::rules::{Facts, holds};
 use sched_model::{NodeIdx, Role, RscIdx};
 
 use super::ConstraintUnpacker;
-use super::sets::Named;
-use crate::common::nodes::score_of;
+use super::sets::Operands;
+use crate::common::nodes::parse_score_or_zero;
 use crate::constraints::Location;
 
-/// What a constraint says of one resource.
+/// Why the top-level rule of a location constraint is invalid.
+#[derive(Debug, thiserror::Error)]
+enum RuleError {
+    #[error("'{value}' is not a valid boolean-op")]
+    InvalidBooleanOp { value: String },
+    #[error("neither score nor score-attribute was specified")]
+    MissingScore,
+    #[error("'{value}' is not a valid score")]
+    InvalidScore { value: String },
+}
+
+/// The values from a resource set or an `rsc-pattern` match that apply to one resource.
 #[derive(Clone, Copy, Default)]
-struct Said<'a> {
+struct LocationOverrides<'a> {
     role: Option<&'a str>,
     score: Option<&'a str>,
     matched: Option<Match<'a>>,
 }
 
-/// The role that a location is about: running unpromoted is no limit.
+/// Parses a role, or returns `None` if it is invalid. `Started` and `Unpromoted` restrict nothing.
 fn location_role(word: Option<&str>) -> Option<Role> {
     let Some(word) = word else { return Some(Role::Unknown) };
     match Role::parse(Some(word)) {
@@ -35,47 +46,49 @@ fn location_role(word: Option<&str>) -> Option<Role> {
 
 impl ConstraintUnpacker<'_> {
     pub(super) fn unpack_location(&mut self, xml: NodeRef<'_>) {
-        match self.located(xml) {
-            Named::Nothing => {}
-            Named::Simple => self.unpack_simple_location(xml),
-            Named::Sets(sets) => {
+        match self.location_operands(xml) {
+            Operands::Invalid => {}
+            Operands::Simple => self.unpack_simple_location(xml),
+            Operands::Sets(sets) => {
                 for set in sets {
                     for member in &set.members {
-                        let Some(rsc) = self.member(&set, member, "unpack_location_set") else {
+                        let Some(rsc) = self.find_member(&set, member, "unpack_location_set")
+                        else {
                             return;
                         };
-                        let said = Said {
+                        let overrides = LocationOverrides {
                             role: set.role.as_deref(),
                             score: set.score.as_deref(),
                             matched: None,
                         };
-                        self.locate(xml, rsc, said);
+                        self.add_locations(xml, rsc, overrides);
                     }
                 }
             }
         }
     }
 
-    fn located(&self, xml: NodeRef<'_>) -> Named {
+    /// Resolves what the constraint names. A tag or template becomes a set.
+    fn location_operands(&self, xml: NodeRef<'_>) -> Operands {
         if xml.child("resource_set").is_some() {
-            return self.read_sets(xml).map_or(Named::Nothing, Named::Sets);
+            return self.read_sets(xml).map_or(Operands::Invalid, Operands::Sets);
         }
         match xml.attr("rsc") {
-            None => Named::Simple,
-            Some(name) if self.constrained(name).is_some() => Named::Simple,
+            None => Operands::Simple,
+            Some(name) if self.find_resource(name).is_some() => Operands::Simple,
             Some(name) => {
                 let set = self.side_as_set(name, xml.attr("role"), false);
                 if set.is_none() {
-                    self.no_such("unpack_location_tags", xml, name);
+                    self.report_invalid_reference("unpack_location_tags", xml, name);
                 }
-                set.map_or(Named::Nothing, |set| Named::Sets(vec![set]))
+                set.map_or(Operands::Invalid, |set| Operands::Sets(vec![set]))
             }
         }
     }
 
     fn unpack_simple_location(&mut self, xml: NodeRef<'_>) {
-        if let Some(rsc) = xml.attr("rsc").and_then(|name| self.constrained(name)) {
-            self.locate(xml, rsc, Said::default());
+        if let Some(rsc) = xml.attr("rsc").and_then(|name| self.find_resource(name)) {
+            self.add_locations(xml, rsc, LocationOverrides::default());
         }
         let Some(pattern) = xml.attr("rsc-pattern") else { return };
         let (inverted, pattern) = match pattern.strip_prefix('!') {
@@ -103,22 +116,32 @@ impl ConstraintUnpacker<'_> {
             match groups {
                 Some(groups) if !inverted => {
                     let matched = Match { text: &id, groups: &groups };
-                    self.locate(xml, rsc, Said { matched: Some(matched), ..Said::default() });
+                    self.add_locations(
+                        xml,
+                        rsc,
+                        LocationOverrides {
+                            matched: Some(matched),
+                            ..LocationOverrides::default()
+                        },
+                    );
                 }
-                None if inverted => self.locate(xml, rsc, Said::default()),
+                None if inverted => self.add_locations(xml, rsc, LocationOverrides::default()),
                 _ => {}
             }
         }
     }
 
-    fn locate(&mut self, xml: NodeRef<'_>, rsc: RscIdx, said: Said<'_>) {
+    /// Adds the locations that a constraint gives one resource: one for its node, or one for each
+    /// rule.
+    fn add_locations(&mut self, xml: NodeRef<'_>, rsc: RscIdx, overrides: LocationOverrides<'_>) {
         let discovery = xml.attr("resource-discovery");
-        let score = said.score.or_else(|| xml.attr("score"));
+        let score = overrides.score.or_else(|| xml.attr("score"));
         if let (Some(node), Some(score)) = (xml.attr("node"), score) {
-            if self.rejects_values(xml, Some(score), &[said.role.or_else(|| xml.attr("role"))]) {
+            if self.rejects_values(xml, Some(score), &[overrides.role.or_else(|| xml.attr("role"))])
+            {
                 return;
             }
-            let score = score_of(self.cluster, score);
+            let score = parse_score_or_zero(self.cluster, score);
             let Some(node) = self.cluster.node_named(node) else {
                 return self.cluster.reports.info("unpack_rsc_location", || {
                     let id = xml.attr("id").unwrap_or_default();
@@ -127,7 +150,7 @@ impl ConstraintUnpacker<'_> {
                     )
                 });
             };
-            let role = said.role.or_else(|| xml.attr("role"));
+            let role = overrides.role.or_else(|| xml.attr("role"));
             if let (Some(word), None) = (role, self.location_role(role)) {
                 let id = xml.attr("id").unwrap_or_default();
                 let text = format!("Ignoring role in constraint {id}: Invalid value '{word}'");
@@ -140,8 +163,8 @@ impl ConstraintUnpacker<'_> {
             return;
         }
         let (mut rules, mut usable) = (0, 0);
-        let most = if self.cluster.feature_set.has_schema_4_0() { 1 } else { usize::MAX };
-        for rule in xml.elements().filter(|n| n.is("rule")).take(most) {
+        let max_rules = if self.cluster.feature_set.has_schema_4_0() { 1 } else { usize::MAX };
+        for rule in xml.elements().filter(|n| n.is("rule")).take(max_rules) {
             rules += 1;
             if rules == 2 {
                 self.cluster.reports.once(Once::LocationRules, "unpack_rsc_location", || {
@@ -151,7 +174,7 @@ impl ConstraintUnpacker<'_> {
                         .into()
                 });
             }
-            usable += usize::from(self.locate_by_rule(rule, rsc, discovery, said.matched));
+            usable += usize::from(self.add_rule_location(rule, rsc, discovery, overrides.matched));
         }
         if usable == 0 {
             let id = xml.attr("id").unwrap_or_default();
@@ -160,36 +183,37 @@ impl ConstraintUnpacker<'_> {
         }
     }
 
-    /// The role that a location is about, old names told of.
+    /// Like [`location_role`], but also warns about a deprecated role name.
     fn location_role(&self, word: Option<&str>) -> Option<Role> {
         self.cluster.role_named(word);
         location_role(word)
     }
 
-    fn locate_by_rule(
+    /// Adds a location with the nodes on which a rule passes. Returns whether the rule is valid.
+    fn add_rule_location(
         &mut self,
         rule: NodeRef<'_>,
         rsc: RscIdx,
         discovery: Option<&str>,
         matched: Option<Match<'_>>,
     ) -> bool {
-        const PLACE: &str = "generate_location_rule";
+        const LOG_FUNCTION: &str = "generate_location_rule";
         let Some(rule) = referenced(rule.document(), rule) else { return false };
         let Some(id) = rule.attr("id") else {
             let text = "Ignoring rule without id in location constraint";
-            self.cluster.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(LOG_FUNCTION, text);
             return false;
         };
         let Some(role) = self.location_role(rule.attr("role")) else {
             let word = rule.attr("role").unwrap_or_default();
             let text = format!("Ignoring rule {id}: Invalid role '{word}'");
-            self.cluster.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(LOG_FUNCTION, text);
             return false;
         };
         let is_strict = self.cluster.feature_set.ignores_invalid_input();
-        if is_strict && let Some(defect) = self.defect_of_rule(rule) {
+        if is_strict && let Err(defect) = self.validate_rule(rule) {
             let text = format!("Ignoring location constraint rule {id} because {defect}");
-            self.cluster.reports.config_error(PLACE, text);
+            self.cluster.reports.config_error(LOG_FUNCTION, text);
             return false;
         }
         let combine = rule.attr("boolean-op");
@@ -200,7 +224,7 @@ impl ConstraintUnpacker<'_> {
                 "Location constraint rule {id} has invalid boolean-op value '{word}', using \
                  default 'and'"
             );
-            self.cluster.reports.tolerated_warning(PLACE, text);
+            self.cluster.reports.tolerated_warning(LOG_FUNCTION, text);
         }
         let by_attribute = rule.attr("score").is_none();
         let score = rule.attr("score").or_else(|| rule.attr("score-attribute"));
@@ -228,7 +252,7 @@ impl ConstraintUnpacker<'_> {
             }
             let score = match &score {
                 None => Some(0),
-                Some(score) if !by_attribute => Some(score_of(self.cluster, score)),
+                Some(score) if !by_attribute => Some(parse_score_or_zero(self.cluster, score)),
                 Some(attribute) => self.attribute_score(node, rsc, attribute),
             };
             self.constraints.locations[location].nodes.extend(score.map(|score| (node, score)));
@@ -236,19 +260,18 @@ impl ConstraintUnpacker<'_> {
         true
     }
 
-    /// What makes Pacemaker 3 ignore the top-level rule of a location.
-    fn defect_of_rule(&self, rule: NodeRef<'_>) -> Option<String> {
+    /// Finds the errors for which Pacemaker 3 ignores the top-level rule of a location.
+    fn validate_rule(&self, rule: NodeRef<'_>) -> Result<(), RuleError> {
         let is_operator =
             |word: &&str| ["and", "or"].iter().any(|it| word.eq_ignore_ascii_case(it));
         if let Some(word) = rule.attr("boolean-op").filter(|word| !is_operator(word)) {
-            return Some(format!("'{word}' is not a valid boolean-op"));
+            return Err(RuleError::InvalidBooleanOp { value: word.to_owned() });
         }
         match rule.attr("score") {
-            _ if rule.attr("score-attribute").is_some() => None,
-            None => Some("neither score nor score-attribute was specified".into()),
-            Some(word) => parse_score_with(word, &self.cluster.options.colours)
-                .is_none()
-                .then(|| format!("'{word}' is not a valid score")),
+            _ if rule.attr("score-attribute").is_some() => Ok(()),
+            None => Err(RuleError::MissingScore),
+            Some(word) if parse_score_with(word, &self.cluster.options.colours).is_some() => Ok(()),
+            Some(word) => Err(RuleError::InvalidScore { value: word.to_owned() }),
         }
     }
 
@@ -260,7 +283,7 @@ impl ConstraintUnpacker<'_> {
         if self.cluster.feature_set.ignores_invalid_input() {
             return parse_score_with(value?, &self.cluster.options.colours);
         }
-        Some(value.map_or(-INFINITY, |value| score_of(self.cluster, value)))
+        Some(value.map_or(-INFINITY, |value| parse_score_or_zero(self.cluster, value)))
     }
 
     /// Whether a constraint is ignored for an invalid score or role, which is then reported.
@@ -313,7 +336,8 @@ impl ConstraintUnpacker<'_> {
         self.constraints.locations.add(Location { rsc, nodes, role, discovery, source })
     }
 
-    /// Lets node health count for all resources that it matters to.
+    /// Adds each node's health score as a location of every top-level resource. A resource with
+    /// `allow-unhealthy-nodes` is exempt from negative scores.
     pub(super) fn apply_node_health(&mut self) {
         if self.cluster.options.health == sched_model::options::Health::None {
             return;

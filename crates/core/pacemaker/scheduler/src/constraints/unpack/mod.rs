@@ -1,4 +1,4 @@
-//! Constraints: what the configuration says of where and in which order.
+//! Unpacks the `constraints` section of the CIB. Invalid constraints are reported and ignored.
 
 mod colocation;
 mod location;
@@ -13,9 +13,9 @@ use sched_model::report::Kind;
 use sched_model::rules::applies;
 use sched_model::{Cluster, Relation, RscFlags, RscIdx};
 
-use super::{AddOrderings, Constraints, End};
+use super::{AddOrderings, Constraints, Endpoint};
 
-const PLACE: &str = "pcmk__unpack_constraints";
+const LOG_FUNCTION: &str = "pcmk__unpack_constraints";
 
 /// Builds the constraint tables from node health and the `constraints` section.
 ///
@@ -34,13 +34,12 @@ struct ConstraintUnpacker<'a> {
 }
 
 impl AddOrderings for ConstraintUnpacker<'_> {
-    fn add_order(&mut self, first: End, then: End, how: Relation) {
-        self.constraints.orderings.add(self.cluster, first, then, how);
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+        self.constraints.orderings.add(self.cluster, first, then, relation);
     }
 }
 
 impl ConstraintUnpacker<'_> {
-    /// Reads all constraints.
     fn unpack_section(&mut self) {
         let document = Arc::clone(&self.cluster.document);
         let section = document.root().child("configuration").and_then(|c| c.child("constraints"));
@@ -48,7 +47,7 @@ impl ConstraintUnpacker<'_> {
         for constraint in constraints {
             let Some(id) = constraint.attr("id").filter(|id| !id.is_empty()) else {
                 let text = format!("Ignoring <{}> constraint without id", constraint.name());
-                self.cluster.reports.config_error(PLACE, text);
+                self.cluster.reports.config_error(LOG_FUNCTION, text);
                 continue;
             };
             let facts = self.cluster.facts();
@@ -59,7 +58,7 @@ impl ConstraintUnpacker<'_> {
                     "Support for 'lifetime' element (in {id}) is deprecated and will be dropped in \
                      a later release"
                 );
-                self.cluster.reports.tolerated_warning(PLACE, text);
+                self.cluster.reports.tolerated_warning(LOG_FUNCTION, text);
             }
             if lifetime.is_some_and(|lifetime| !applies(lifetime, &facts)) {
                 continue;
@@ -71,41 +70,46 @@ impl ConstraintUnpacker<'_> {
                 "rsc_ticket" => self.unpack_ticket(constraint),
                 other => {
                     let text = format!("Unsupported constraint type: {other}");
-                    self.cluster.reports.config_error(PLACE, text);
+                    self.cluster.reports.config_error(LOG_FUNCTION, text);
                 }
             }
         }
     }
 
-    /// A constraint names something that is not there, or is neither a template nor a tag
-    /// with resources.
-    fn no_such(&self, place: &'static str, constraint: NodeRef<'_>, name: &str) {
-        self.no_such_name(name);
+    /// Reports that a constraint is ignored because a name is neither a resource nor a template or
+    /// tag that has resources.
+    fn report_invalid_reference(
+        &self,
+        function: &'static str,
+        constraint: NodeRef<'_>,
+        name: &str,
+    ) {
+        self.report_unknown_name(name);
         let id = constraint.attr("id").unwrap_or_default();
         let text =
             format!("Ignoring constraint '{id}' because '{name}' is not a valid resource or tag");
-        self.cluster.reports.config_error(place, text);
+        self.cluster.reports.config_error(function, text);
     }
 
-    fn no_such_name(&self, name: &str) {
-        const PLACE: &str = "find_constraint_tag";
+    fn report_unknown_name(&self, name: &str) {
+        const LOG_FUNCTION: &str = "find_constraint_tag";
         let text = if self.cluster.templates.contains_key(name) {
             format!("No resource is derived from template '{name}'")
         } else if self.cluster.tags.contains_key(name) {
             format!("No resource is tagged with '{name}'")
         } else {
             let text = format!("No resource, template, or tag named '{name}'");
-            return self.cluster.reports.config_warning(PLACE, text);
+            return self.cluster.reports.config_warning(LOG_FUNCTION, text);
         };
-        self.cluster.reports.notice(PLACE, text);
+        self.cluster.reports.notice(LOG_FUNCTION, text);
     }
 
-    /// The resource on one side of a constraint, or the instance of a clone that old
-    /// constraints name.
-    fn side(
+    /// Looks up the resource in the attribute `name`, or its instance if the deprecated attribute
+    /// `instance` is set. `missing` is the severity with which an unknown resource is reported.
+    fn resolve_side(
         &self,
         xml: NodeRef<'_>,
-        place: &'static str,
+        function: &'static str,
         (name, instance): (&str, &str),
         missing: Kind,
     ) -> Option<RscIdx> {
@@ -113,22 +117,22 @@ impl ConstraintUnpacker<'_> {
         let complain = |kind: Kind, why: String| {
             let text = format!("Ignoring constraint '{id}' {why}");
             match kind {
-                Kind::ConfigWarning => self.cluster.reports.config_warning(place, text),
-                _ => self.cluster.reports.config_error(place, text),
+                Kind::ConfigWarning => self.cluster.reports.config_warning(function, text),
+                _ => self.cluster.reports.config_error(function, text),
             }
         };
         let Some(named) = xml.attr(name) else {
             complain(Kind::ConfigError, format!("without {name}"));
             return None;
         };
-        let Some(rsc) = self.constrained(named) else {
+        let Some(rsc) = self.find_resource(named) else {
             complain(missing, format!("because resource '{named}' does not exist"));
             return None;
         };
         let Some(number) = xml.attr(instance) else { return Some(rsc) };
         if self.cluster.feature_set.has_schema_4_0() {
             let text = format!("Ignoring {instance} in constraint '{id}': Pacemaker 3 removed it");
-            self.cluster.reports.tolerated_warning(place, text);
+            self.cluster.reports.tolerated_warning(function, text);
             return Some(rsc);
         }
         if self.cluster[rsc].kind() != sched_model::Kind::Clone {
@@ -138,7 +142,7 @@ impl ConstraintUnpacker<'_> {
             complain(Kind::ConfigError, why);
             return None;
         }
-        let found = self.instance(rsc, number);
+        let found = self.find_instance(rsc, number);
         if found.is_none() {
             let why = format!("because resource '{named}' does not have an instance '{number}'");
             complain(Kind::ConfigWarning, why);
@@ -146,36 +150,37 @@ impl ConstraintUnpacker<'_> {
         found
     }
 
-    /// The resource that a constraint names; by an instance's history, its clone.
-    fn constrained(&self, name: &str) -> Option<RscIdx> {
+    /// Looks up a resource that a constraint names. The history name of an instance resolves to its
+    /// clone.
+    fn find_resource(&self, name: &str) -> Option<RscIdx> {
         let rsc = self.cluster.find(name)?;
         Some(if &*self.cluster[rsc].id == name { rsc } else { self.cluster.uber_parent(rsc) })
     }
 
-    /// What a template or a tag stands for.
-    fn stands_for(&self, name: &str) -> Option<Vec<Arc<str>>> {
+    /// The IDs that a template or tag refers to. `None` if it does not exist or is empty.
+    fn expand_tag(&self, name: &str) -> Option<Vec<Arc<str>>> {
         let listed = match self.cluster.templates.get(name) {
-            Some(made_of) => made_of,
+            Some(derived) => derived,
             None => self.cluster.tags.get(name)?,
         };
         (!listed.is_empty()).then(|| listed.clone())
     }
 
-    /// An instance of a clone by its number, as old constraints name it.
-    fn instance(&self, clone: RscIdx, number: &str) -> Option<RscIdx> {
+    /// Looks up an instance of a clone by its number.
+    fn find_instance(&self, clone: RscIdx, number: &str) -> Option<RscIdx> {
         let base = &self.cluster[clone].def.children.first()?.id;
         let name = format!("{base}:{number}");
         let inside = |rsc: &RscIdx| *rsc == clone || self.cluster.is_inside(*rsc, clone);
         self.cluster.find(&name).filter(inside)
     }
 
-    /// Whether failures of a resource move what it is colocated with.
-    fn influences(&self, id: &str, rsc: RscIdx, word: Option<&str>) -> bool {
-        let said = word.and_then(pcmk_types::boolean::parse_boolean);
-        if word.is_some() && said.is_none() {
+    /// Parses `influence`. The default is the `critical` meta-attribute of `rsc`.
+    fn parse_influence(&self, id: &str, rsc: RscIdx, word: Option<&str>) -> bool {
+        let parsed = word.and_then(pcmk_types::boolean::parse_boolean);
+        if word.is_some() && parsed.is_none() {
             let text = format!("Constraint '{id}' has invalid value for influence (using default)");
             self.cluster.reports.config_error("unpack_influence", text);
         }
-        said.unwrap_or_else(|| self.cluster[rsc].is(RscFlags::CRITICAL))
+        parsed.unwrap_or_else(|| self.cluster[rsc].is(RscFlags::CRITICAL))
     }
 }

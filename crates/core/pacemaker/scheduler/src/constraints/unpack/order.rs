@@ -1,4 +1,4 @@
-//! Orders.
+//! Unpacks `rsc_order` constraints.
 
 use ha_xml::NodeRef;
 use pcmk_types::Task;
@@ -10,8 +10,8 @@ use sched_model::report::Once;
 use sched_model::{ActionFlags, ActionIdx, Kind, Relation, RscIdx, report};
 
 use super::ConstraintUnpacker;
-use super::sets::{Named, Set};
-use crate::constraints::{AddOrderings, End};
+use super::sets::{Operands, ResourceSet};
+use crate::constraints::{AddOrderings, Endpoint};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum OrderKind {
@@ -22,15 +22,15 @@ enum OrderKind {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Symmetry {
-    /// The only direction of a constraint that holds in one.
+    /// The constraint applies only in the configured direction.
     Asymmetric,
-    /// The direction as it is written.
+    /// The configured direction of a symmetrical constraint.
     Symmetric,
-    /// The other.
+    /// The inverse direction of a symmetrical constraint.
     Inverse,
 }
 
-fn inverse(task: &Task) -> Option<Task> {
+fn inverse_task(task: &Task) -> Option<Task> {
     Some(match task {
         Task::Start => Task::Stop,
         Task::Stop => Task::Start,
@@ -44,6 +44,7 @@ fn inverse(task: &Task) -> Option<Task> {
     })
 }
 
+/// Parses `kind`, or derives it from the deprecated `score`.
 fn order_kind(kind: Option<&str>, score: Option<&str>) -> OrderKind {
     match (kind, score) {
         (None, Some(score)) => {
@@ -63,7 +64,7 @@ fn symmetry(kind: OrderKind, symmetrical: Option<bool>) -> Symmetry {
     }
 }
 
-fn relation(kind: OrderKind, first_task: &Task, symmetry: Symmetry) -> Relation {
+fn relation_for(kind: OrderKind, first_task: &Task, symmetry: Symmetry) -> Relation {
     match kind {
         OrderKind::Optional => Relation::ORDERED,
         OrderKind::Serialize => Relation::SERIALIZE,
@@ -89,22 +90,22 @@ impl ConstraintUnpacker<'_> {
     pub(super) fn unpack_order(&mut self, xml: NodeRef<'_>) {
         let kind = order_kind(xml.attr("kind"), xml.attr("score"));
         let symmetrical = xml.attr("symmetrical");
-        self.complain_of_order(xml);
-        let both_ways = symmetry(kind, symmetrical.and_then(parse_boolean));
-        match self.ordered(xml) {
-            Named::Nothing => {}
-            Named::Simple => self.unpack_simple_order(xml, kind, both_ways),
-            Named::Sets(sets) => {
-                let mut last: Option<Set> = None;
+        self.report_order_problems(xml);
+        let direction = symmetry(kind, symmetrical.and_then(parse_boolean));
+        match self.order_operands(xml) {
+            Operands::Invalid => {}
+            Operands::Simple => self.unpack_simple_order(xml, kind, direction),
+            Operands::Sets(sets) => {
+                let mut last: Option<ResourceSet> = None;
                 for set in sets {
                     if self.order_set(&set, kind, symmetrical).is_none() {
                         return;
                     }
                     if let Some(last) = &last {
-                        if self.order_sets(last, &set, kind, both_ways).is_none() {
+                        if self.order_sets(last, &set, kind, direction).is_none() {
                             return;
                         }
-                        if both_ways == Symmetry::Symmetric
+                        if direction == Symmetry::Symmetric
                             && self.order_sets(&set, last, kind, Symmetry::Inverse).is_none()
                         {
                             return;
@@ -116,11 +117,11 @@ impl ConstraintUnpacker<'_> {
         }
     }
 
-    fn complain_of_order(&self, xml: NodeRef<'_>) {
-        const PLACE: &str = "get_ordering_type";
+    fn report_order_problems(&self, xml: NodeRef<'_>) {
+        const LOG_FUNCTION: &str = "get_ordering_type";
         let id = xml.attr("id").unwrap_or("missing ID");
         match (xml.attr("kind"), xml.attr("score")) {
-            (None, Some(_)) => self.cluster.reports.once(Once::OrderScore, PLACE, || {
+            (None, Some(_)) => self.cluster.reports.once(Once::OrderScore, LOG_FUNCTION, || {
                 "Support for 'score' in rsc_order is deprecated and will be removed in a future \
                  release (use 'kind' instead)"
                     .into()
@@ -130,12 +131,12 @@ impl ConstraintUnpacker<'_> {
                     "Resetting 'kind' for constraint {id} to 'Mandatory' because '{kind}' is not \
                      valid"
                 );
-                self.cluster.reports.config_error(PLACE, text);
+                self.cluster.reports.config_error(LOG_FUNCTION, text);
             }
             _ => {}
         }
         let symmetrical = xml.attr("symmetrical").and_then(parse_boolean);
-        self.complain_of_symmetry(id, symmetrical, xml.attr("kind") == Some("Serialize"));
+        self.report_invalid_symmetry(id, symmetrical, xml.attr("kind") == Some("Serialize"));
         if xml.attr("first-instance").or_else(|| xml.attr("then-instance")).is_some() {
             self.cluster.reports.once(Once::OrderInstance, "get_ordering_resource", || {
                 "Support for first-instance and then-instance is deprecated and will be removed in \
@@ -145,7 +146,7 @@ impl ConstraintUnpacker<'_> {
         }
     }
 
-    fn complain_of_symmetry(&self, id: &str, symmetrical: Option<bool>, serialize: bool) {
+    fn report_invalid_symmetry(&self, id: &str, symmetrical: Option<bool>, serialize: bool) {
         if symmetrical == Some(true) && serialize {
             let text = format!(
                 "Ignoring symmetrical for '{id}' because not valid with kind of 'Serialize'"
@@ -154,57 +155,67 @@ impl ConstraintUnpacker<'_> {
         }
     }
 
-    fn ordered(&self, xml: NodeRef<'_>) -> Named {
+    /// Resolves what the constraint names. A tag or template on one side turns both sides into
+    /// sets.
+    fn order_operands(&self, xml: NodeRef<'_>) -> Operands {
         if xml.child("resource_set").is_some() {
-            return self.read_sets(xml).map_or(Named::Nothing, Named::Sets);
+            return self.read_sets(xml).map_or(Operands::Invalid, Operands::Sets);
         }
         let (Some(first), Some(then)) = (xml.attr("first"), xml.attr("then")) else {
-            return Named::Simple;
+            return Operands::Simple;
         };
-        if self.constrained(first).is_some() && self.constrained(then).is_some() {
-            return Named::Simple;
+        if self.find_resource(first).is_some() && self.find_resource(then).is_some() {
+            return Operands::Simple;
         }
         for name in [first, then] {
-            if self.constrained(name).is_none() && self.stands_for(name).is_none() {
-                self.no_such("unpack_order_tags", xml, name);
-                return Named::Nothing;
+            if self.find_resource(name).is_none() && self.expand_tag(name).is_none() {
+                self.report_invalid_reference("unpack_order_tags", xml, name);
+                return Operands::Invalid;
             }
         }
         let first = self.side_as_set(first, xml.attr("first-action"), true);
         let then = self.side_as_set(then, xml.attr("then-action"), true);
         match (first, then) {
-            (Some(first), Some(then)) => Named::Sets(vec![first, then]),
-            _ => Named::Nothing,
+            (Some(first), Some(then)) => Operands::Sets(vec![first, then]),
+            _ => Operands::Invalid,
         }
     }
 
-    fn unpack_simple_order(&mut self, xml: NodeRef<'_>, kind: OrderKind, both_ways: Symmetry) {
-        const PLACE: &str = "get_ordering_resource";
+    fn unpack_simple_order(&mut self, xml: NodeRef<'_>, kind: OrderKind, direction: Symmetry) {
+        const LOG_FUNCTION: &str = "get_ordering_resource";
         let names = ("first", "first-instance");
-        let Some(first) = self.side(xml, PLACE, names, report::Kind::ConfigError) else { return };
+        let Some(first) = self.resolve_side(xml, LOG_FUNCTION, names, report::Kind::ConfigError)
+        else {
+            return;
+        };
         let names = ("then", "then-instance");
-        let Some(then) = self.side(xml, PLACE, names, report::Kind::ConfigError) else { return };
+        let Some(then) = self.resolve_side(xml, LOG_FUNCTION, names, report::Kind::ConfigError)
+        else {
+            return;
+        };
         let first_task = &xml.attr("first-action").map_or(Task::Start, Task::from);
         let then_task = &xml.attr("then-action").map_or_else(|| first_task.clone(), Task::from);
-        let mut how = relation(kind, first_task, both_ways);
+        let mut relation = relation_for(kind, first_task, direction);
         let restarts = kind == OrderKind::Optional && self.cluster[then].restarts_with_optional;
         if restarts {
-            how.set(Relation::FIRST_IMPLIES_THEN);
+            relation.set(Relation::FIRST_IMPLIES_THEN);
         }
         let minimum = self.minimum_instances(first, xml);
-        // [SCHED-20] The minimum counts available instances, so it says nothing about stops.
+        // [SCHED-20] The minimum counts available instances, so it does not apply to stops.
         let waits_for_all = matches!(first_task, Task::Stop | Task::Demote)
             && !mutant::active("SCHED-20/remove")
             && !mutant::active("SCHED-20/weaken");
         if minimum > 0 && !waits_for_all {
             let id = xml.attr("id").unwrap_or_default();
-            self.order_after_some(id, (first, first_task), (then, then_task), how, minimum);
+            self.order_after_minimum(id, (first, first_task), (then, then_task), relation, minimum);
         } else {
-            self.order_tasks(first, first_task.clone(), then, then_task.clone(), how);
+            self.order_tasks(first, first_task.clone(), then, then_task.clone(), relation);
         }
-        let inverses = (inverse(first_task), inverse(then_task));
-        if both_ways == Symmetry::Symmetric && (inverses.0.is_none() || inverses.1.is_none()) {
-            for task in [first_task, then_task].into_iter().filter(|task| inverse(task).is_none()) {
+        let inverses = (inverse_task(first_task), inverse_task(then_task));
+        if direction == Symmetry::Symmetric && (inverses.0.is_none() || inverses.1.is_none()) {
+            for task in
+                [first_task, then_task].into_iter().filter(|task| inverse_task(task).is_none())
+            {
                 let text = format!("Unknown action '{task}' specified in order constraint");
                 self.cluster.reports.config_warning("invert_action", text);
             }
@@ -212,18 +223,18 @@ impl ConstraintUnpacker<'_> {
             let text = format!("Cannot invert constraint '{id}' (please specify inverse manually)");
             self.cluster.reports.config_warning("inverse_ordering", text);
         }
-        if both_ways == Symmetry::Symmetric
+        if direction == Symmetry::Symmetric
             && let (Some(first_task), Some(then_task)) = inverses
         {
-            let mut how = relation(kind, &first_task, Symmetry::Inverse);
+            let mut relation = relation_for(kind, &first_task, Symmetry::Inverse);
             if restarts {
-                how.set(Relation::THEN_IMPLIES_FIRST);
+                relation.set(Relation::THEN_IMPLIES_FIRST);
             }
-            self.order_reverse((then, then_task), (first, first_task), how);
+            self.order_inverse((then, then_task), (first, first_task), relation);
         }
     }
 
-    /// How many instances suffice; 0 for all.
+    /// The number of instances of `first` that must be runnable, or 0 if all must.
     fn minimum_instances(&self, first: RscIdx, xml: NodeRef<'_>) -> i32 {
         if self.cluster[first].kind() != Kind::Clone {
             return 0;
@@ -242,22 +253,29 @@ impl ConstraintUnpacker<'_> {
         i32::from(require_all.is_some() && !is_true(require_all))
     }
 
-    fn order_after_some(
+    /// Orders `then` after a pseudo-action that is runnable once `minimum` instances of `first`
+    /// are.
+    fn order_after_minimum(
         &mut self,
         id: &str,
         first: (RscIdx, &Task),
         then: (RscIdx, &Task),
-        how: Relation,
+        relation: Relation,
         minimum: i32,
     ) {
-        let met = self.cluster.cluster_pseudo(&format!("clone-one-or-more:{id}").as_str().into());
-        self.cluster.actions[met].required_runnable_before = minimum;
-        self.cluster.actions[met].flags.set(ActionFlags::MIN_RUNNABLE);
+        let minimum_met =
+            self.cluster.cluster_pseudo(&format!("clone-one-or-more:{id}").as_str().into());
+        self.cluster.actions[minimum_met].required_runnable_before = minimum;
+        self.cluster.actions[minimum_met].flags.set(ActionFlags::MIN_RUNNABLE);
         for child in self.cluster[first.0].children.clone() {
-            self.order_completion(child, first.1, met);
+            self.order_completion(child, first.1, minimum_met);
         }
-        let then = End::of_task(then.0, then.1.clone());
-        self.add_order(End::of(met), then, how | Relation::UNRUNNABLE_FIRST_BLOCKS);
+        let then = Endpoint::of_task(then.0, then.1.clone());
+        self.add_order(
+            Endpoint::of_action(minimum_met),
+            then,
+            relation | Relation::UNRUNNABLE_FIRST_BLOCKS,
+        );
     }
 
     /// [SCHED-20] Lets a task count towards the minimum of `then`, and orders `then` after its
@@ -281,89 +299,97 @@ impl ConstraintUnpacker<'_> {
         }
     }
 
-    /// Orders within a set; nothing where a member is not there.
+    /// Orders the members of a set. Returns `None` if one of them does not exist.
     fn order_set(
         &mut self,
-        set: &Set,
+        set: &ResourceSet,
         parent_kind: OrderKind,
         parent_symmetrical: Option<&str>,
     ) -> Option<()> {
-        const PLACE: &str = "unpack_order_set";
+        const LOG_FUNCTION: &str = "unpack_order_set";
         let task = set.action.as_deref().map_or(Task::Start, Task::from);
         let own_kind = order_kind(set.kind.as_deref(), None);
         let kind = if set.kind.is_some() { own_kind } else { parent_kind };
         let scored = set.score.is_some() && set.kind.is_none();
         let kind_for_symmetry = if scored { order_kind(None, set.score.as_deref()) } else { kind };
-        let in_turn = set.sequential != Some(false);
+        let is_sequential = set.sequential != Some(false);
         let symmetrical = set.symmetrical.or_else(|| parent_symmetrical.map(is_true));
-        let both_ways = symmetry(kind_for_symmetry, symmetrical);
+        let direction = symmetry(kind_for_symmetry, symmetrical);
         let serialize = kind_for_symmetry == OrderKind::Serialize;
-        self.complain_of_symmetry(&set.id, symmetrical, serialize);
-        let how = relation(kind, &task, both_ways);
-        let members: Vec<RscIdx> =
-            set.members.iter().map(|name| self.member(set, name, PLACE)).collect::<Option<_>>()?;
+        self.report_invalid_symmetry(&set.id, symmetrical, serialize);
+        let relation = relation_for(kind, &task, direction);
+        let members: Vec<RscIdx> = set
+            .members
+            .iter()
+            .map(|name| self.find_member(set, name, LOG_FUNCTION))
+            .collect::<Option<_>>()?;
         if members.len() == 1 {
             return Some(());
         }
         if kind == OrderKind::Serialize {
-            for (at, first) in members.iter().enumerate() {
-                for then in &members[at + 1..] {
-                    self.order_tasks(*first, task.clone(), *then, task.clone(), how);
+            for (idx, first) in members.iter().enumerate() {
+                for then in &members[idx + 1..] {
+                    self.order_tasks(*first, task.clone(), *then, task.clone(), relation);
                 }
             }
-        } else if in_turn {
+        } else if is_sequential {
             for pair in members.windows(2) {
-                self.order_tasks(pair[0], task.clone(), pair[1], task.clone(), how);
+                self.order_tasks(pair[0], task.clone(), pair[1], task.clone(), relation);
             }
         }
-        if both_ways == Symmetry::Asymmetric {
+        if direction == Symmetry::Asymmetric {
             return Some(());
         }
-        if let Some(task) = inverse(&task).filter(|_| in_turn) {
-            let how = relation(kind, &task, Symmetry::Inverse);
+        if let Some(task) = inverse_task(&task).filter(|_| is_sequential) {
+            let relation = relation_for(kind, &task, Symmetry::Inverse);
             for pair in members.windows(2) {
-                self.order_reverse((pair[1], task.clone()), (pair[0], task.clone()), how);
+                self.order_inverse((pair[1], task.clone()), (pair[0], task.clone()), relation);
             }
         }
         Some(())
     }
 
-    /// Orders between two sets; nothing where a member is not there.
+    /// Orders `set1` before `set2`. Returns `None` if a member does not exist.
     fn order_sets(
         &mut self,
-        set1: &Set,
-        set2: &Set,
+        set1: &ResourceSet,
+        set2: &ResourceSet,
         kind: OrderKind,
         direction: Symmetry,
     ) -> Option<()> {
-        let task = |set: &Set| -> Option<Task> {
+        let task = |set: &ResourceSet| -> Option<Task> {
             let task = set.action.as_deref().map_or(Task::Start, Task::from);
             match direction {
-                Symmetry::Inverse => inverse(&task),
+                Symmetry::Inverse => inverse_task(&task),
                 _ => Some(task),
             }
         };
         let (Some(task1), Some(task2)) = (task(set1), task(set2)) else { return Some(()) };
         let going_down = matches!(task1, Task::Stop | Task::Demote);
-        let how = relation(kind, &task1, direction);
-        let members = |this: &Self, set: &Set| -> Option<Vec<RscIdx>> {
-            set.members.iter().map(|name| this.constrained(name)).collect()
+        let relation = relation_for(kind, &task1, direction);
+        let members = |this: &Self, set: &ResourceSet| -> Option<Vec<RscIdx>> {
+            set.members.iter().map(|name| this.find_resource(name)).collect()
         };
         let (mut firsts, mut thens) = (members(self, set1)?, members(self, set2)?);
         if set1.require_all == Some(false) && !going_down {
-            let some =
+            let one_or_more =
                 self.cluster.cluster_pseudo(&format!("one-or-more:{}", set1.id).as_str().into());
-            self.cluster.actions[some].flags.set(ActionFlags::MIN_RUNNABLE);
+            self.cluster.actions[one_or_more].flags.set(ActionFlags::MIN_RUNNABLE);
             for first in firsts {
-                self.order_completion(first, &task1, some);
+                self.order_completion(first, &task1, one_or_more);
             }
             for then in thens {
-                let then = End::of_task(then, task2.clone());
-                self.add_order(End::of(some), then, how | Relation::UNRUNNABLE_FIRST_BLOCKS);
+                let then = Endpoint::of_task(then, task2.clone());
+                self.add_order(
+                    Endpoint::of_action(one_or_more),
+                    then,
+                    relation | Relation::UNRUNNABLE_FIRST_BLOCKS,
+                );
             }
             return Some(());
         }
-        // Of a set that is said to go in turn, its end stands for all of it.
+        // A set with an explicit `sequential=true` is represented by its member next to the other
+        // set.
         let inverse = direction == Symmetry::Inverse;
         let end_of = |list: &[RscIdx], first: bool| -> Vec<RscIdx> {
             let end = if first { list.first() } else { list.last() };
@@ -380,20 +406,18 @@ impl ConstraintUnpacker<'_> {
         for first in firsts {
             for then in &thens {
                 if is_dependency {
-                    self.order_reverse((first, task1.clone()), (*then, task2.clone()), how);
+                    self.order_inverse((first, task1.clone()), (*then, task2.clone()), relation);
                 } else {
-                    self.order_tasks(first, task1.clone(), *then, task2.clone(), how);
+                    self.order_tasks(first, task1.clone(), *then, task2.clone(), relation);
                 }
             }
         }
         Some(())
     }
-}
 
-impl ConstraintUnpacker<'_> {
-    /// Adds the reverse direction of a configured order.
-    fn order_reverse(&mut self, first: (RscIdx, Task), then: (RscIdx, Task), how: Relation) {
-        let (first, then) = (End::of_task(first.0, first.1), End::of_task(then.0, then.1));
-        self.constraints.orderings.add_inverse(self.cluster, first, then, how);
+    fn order_inverse(&mut self, first: (RscIdx, Task), then: (RscIdx, Task), relation: Relation) {
+        let (first, then) =
+            (Endpoint::of_task(first.0, first.1), Endpoint::of_task(then.0, then.1));
+        self.constraints.orderings.add_inverse(self.cluster, first, then, relation);
     }
 }

@@ -1,4 +1,4 @@
-//! Sets of resources in constraints.
+//! Reads the resource sets of constraints, and expands the tags and templates in them.
 
 use ha_xml::NodeRef;
 use pcmk_types::boolean::parse_boolean;
@@ -7,13 +7,14 @@ use sched_model::attributes::referenced;
 
 use super::ConstraintUnpacker;
 
-/// How many resources a set may have; tags of tags could make any number.
-const MEMBERS: usize = 100_000;
+/// Tags are no longer expanded once a set has this many members. Nested tags could yield any
+/// number.
+const MAX_SET_MEMBERS: usize = 100_000;
 
-/// A set of resources.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Set {
-    /// Its element; nothing where the constraint itself names a tag or template.
+pub(super) struct ResourceSet {
+    /// The `resource_set` element. `None` if the set stands for a tag or template in the
+    /// constraint.
     pub(super) source: Option<ha_xml::NodeId>,
     pub(super) id: String,
     pub(super) role: Option<String>,
@@ -27,21 +28,26 @@ pub(super) struct Set {
     pub(super) members: Vec<String>,
 }
 
-/// What a constraint names: one resource on each side, or sets.
-pub(super) enum Named {
-    /// As it stands.
+/// The resources that a constraint applies to.
+pub(super) enum Operands {
+    /// The constraint's own attributes name the resources.
     Simple,
-    /// Sets.
-    Sets(Vec<Set>),
-    /// Something that is not there.
-    Nothing,
+    Sets(Vec<ResourceSet>),
+    /// A reference is invalid, which has been reported.
+    Invalid,
 }
 
-fn read(node: NodeRef<'_>) -> Set {
+#[derive(Debug, thiserror::Error)]
+enum MemberError {
+    #[error("'{name}' is not a valid resource or tag")]
+    Unknown { name: String },
+}
+
+fn parse_set(node: NodeRef<'_>) -> ResourceSet {
     let owned = |name| node.attr(name).map(str::to_owned);
     let flag = |name| node.attr(name).and_then(parse_boolean);
     let members = node.elements().filter(|n| n.is("resource_ref"));
-    Set {
+    ResourceSet {
         source: Some(node.id()),
         id: owned("id").unwrap_or_default(),
         role: owned("role"),
@@ -57,14 +63,14 @@ fn read(node: NodeRef<'_>) -> Set {
 }
 
 impl ConstraintUnpacker<'_> {
-    /// The sets of a constraint, tags and templates in them spelled out; nothing where it
-    /// has none, or one that points nowhere.
-    pub(super) fn read_sets(&self, constraint: NodeRef<'_>) -> Option<Vec<Set>> {
+    /// The sets of a constraint, with tags and templates expanded. `None` if it has no set, or if
+    /// an `id-ref` is invalid. If a member is unknown, no set is expanded.
+    pub(super) fn read_sets(&self, constraint: NodeRef<'_>) -> Option<Vec<ResourceSet>> {
         let document = constraint.document();
-        let sets = constraint.elements().filter(|n| n.is("resource_set"));
-        let mut read_all = Vec::new();
-        for set in sets {
-            let Some(meant) = referenced(document, set) else {
+        let elements = constraint.elements().filter(|n| n.is("resource_set"));
+        let mut sets = Vec::new();
+        for set in elements {
+            let Some(resolved) = referenced(document, set) else {
                 let text = format!(
                     "Ignoring invalid {} configuration: id-ref '{}' does not reference a valid \
                      object | xpath=//{}[@id='{}']",
@@ -76,85 +82,92 @@ impl ConstraintUnpacker<'_> {
                 self.cluster.reports.config_error("expand_idref", text);
                 return None;
             };
-            if meant.attr("id").is_none_or(str::is_empty) {
+            if resolved.attr("id").is_none_or(str::is_empty) {
                 self.cluster
                     .reports
                     .config_error("unpack_constraint_set", "Ignoring resource_set without id");
             }
-            read_all.push(read(meant));
+            sets.push(parse_set(resolved));
         }
-        let mut sets = read_all;
+
         if sets.is_empty() {
             return None;
         }
-        let spelled_out: Result<Vec<Vec<String>>, String> =
-            sets.iter().map(|set| self.spelled_out(&set.members)).collect();
-        match spelled_out {
+        let expanded: Result<Vec<Vec<String>>, MemberError> =
+            sets.iter().map(|set| self.expand_members(&set.members)).collect();
+        match expanded {
             Ok(all) => {
                 for (set, members) in sets.iter_mut().zip(all) {
                     set.members = members;
                 }
             }
-            Err(name) => {
-                self.no_such_name(&name);
+            Err(error) => {
+                let MemberError::Unknown { name } = &error;
+                self.report_unknown_name(name);
                 let id = constraint.attr("id").unwrap_or_default();
-                let text = format!(
-                    "Ignoring resource sets for constraint '{id}' because '{name}' is not a valid \
-                     resource or tag"
-                );
+                let text = format!("Ignoring resource sets for constraint '{id}' because {error}");
                 self.cluster.reports.config_error("pcmk__expand_tags_in_sets", text);
             }
         }
         Some(sets)
     }
 
-    /// The resources that names mean. What stands for others may itself be among what
-    /// something stands for; one that leads back to itself adds nothing more.
-    ///
-    /// # Errors
-    /// The first name that means nothing.
-    fn spelled_out(&self, names: &[String]) -> Result<Vec<String>, String> {
-        let (mut members, mut within) = (Vec::new(), Vec::<String>::new());
+    /// Replaces tags and templates with their resources, recursively. A tag that contains itself is
+    /// expanded only once.
+    fn expand_members(&self, names: &[String]) -> Result<Vec<String>, MemberError> {
+        let (mut members, mut open_tags) = (Vec::new(), Vec::<String>::new());
+        // `None` marks the end of a tag's members.
         let mut waiting: Vec<Option<String>> = names.iter().rev().cloned().map(Some).collect();
         while let Some(next) = waiting.pop() {
             let Some(name) = next else {
-                within.pop();
+                open_tags.pop();
                 continue;
             };
-            if self.constrained(&name).is_some() {
+            if self.find_resource(&name).is_some() {
                 members.push(name);
-            } else if let Some(refs) = self.stands_for(&name) {
-                if !within.contains(&name) && members.len() < MEMBERS {
+            } else if let Some(refs) = self.expand_tag(&name) {
+                if !open_tags.contains(&name) && members.len() < MAX_SET_MEMBERS {
                     waiting.push(None);
                     waiting.extend(refs.iter().rev().map(|inner| Some(inner.to_string())));
-                    within.push(name);
+                    open_tags.push(name);
                 }
             } else {
-                return Err(name);
+                return Err(MemberError::Unknown { name });
             }
         }
         Ok(members)
     }
 
-    /// A member of a set, which is told of where it is not there.
-    pub(super) fn member(&self, set: &Set, name: &str, place: &'static str) -> Option<RscIdx> {
-        let found = self.constrained(name);
+    /// Looks up a member of a set, and reports it if it does not exist.
+    pub(super) fn find_member(
+        &self,
+        set: &ResourceSet,
+        name: &str,
+        function: &'static str,
+    ) -> Option<RscIdx> {
+        let found = self.find_resource(name);
         if found.is_none() {
             let text = format!("{}: No resource found for {name}", set.id);
-            self.cluster.reports.config_error(place, text);
+            self.cluster.reports.config_error(function, text);
         }
         found
     }
 
-    /// The set that one side of a constraint becomes since a side is a tag.
-    pub(super) fn side_as_set(&self, name: &str, role: Option<&str>, action: bool) -> Option<Set> {
-        let said = role.map(str::to_owned);
-        let (role, action) = if action { (None, said) } else { (said, None) };
-        let set = Set { id: name.to_owned(), role, action, ..Set::default() };
-        if self.constrained(name).is_some() {
-            return Some(Set { members: vec![name.to_owned()], ..set });
+    /// Turns one side of a constraint into a set. `value` is that side's action if `is_action` is
+    /// set, and otherwise its role.
+    pub(super) fn side_as_set(
+        &self,
+        name: &str,
+        value: Option<&str>,
+        is_action: bool,
+    ) -> Option<ResourceSet> {
+        let value = value.map(str::to_owned);
+        let (role, action) = if is_action { (None, value) } else { (value, None) };
+        let set = ResourceSet { id: name.to_owned(), role, action, ..ResourceSet::default() };
+        if self.find_resource(name).is_some() {
+            return Some(ResourceSet { members: vec![name.to_owned()], ..set });
         }
-        let members = self.stands_for(name)?.iter().map(ToString::to_string).collect();
-        Some(Set { members, sequential: Some(false), ..set })
+        let members = self.expand_tag(name)?.iter().map(ToString::to_string).collect();
+        Some(ResourceSet { members, sequential: Some(false), ..set })
     }
 }

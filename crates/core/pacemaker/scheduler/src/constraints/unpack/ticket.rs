@@ -1,4 +1,4 @@
-//! Tickets: what runs only where one is granted.
+//! Unpacks `rsc_ticket` constraints, and applies those whose ticket is missing.
 
 use ha_xml::NodeRef;
 use pcmk_types::score::INFINITY;
@@ -6,9 +6,9 @@ use sched_model::report::{Kind, Once};
 use sched_model::{Role, RscFlags, RscIdx};
 
 use super::ConstraintUnpacker;
-use super::sets::Named;
+use super::sets::Operands;
 use crate::constraints::tickets::ticket_cause;
-use crate::constraints::{TicketLoss, TicketNeed};
+use crate::constraints::{LossPolicy, TicketConstraint};
 
 impl ConstraintUnpacker<'_> {
     pub(super) fn unpack_ticket(&mut self, xml: NodeRef<'_>) {
@@ -26,47 +26,51 @@ impl ConstraintUnpacker<'_> {
         }
         self.cluster.tickets.entry(ticket.into()).or_default();
         let policy = xml.attr("loss-policy");
-        let named = if xml.child("resource_set").is_some() {
-            self.read_sets(xml).map_or(Named::Nothing, Named::Sets)
+        let operands = if xml.child("resource_set").is_some() {
+            self.read_sets(xml).map_or(Operands::Invalid, Operands::Sets)
         } else {
             match xml.attr("rsc") {
                 None => {
                     let text = format!("Ignoring constraint '{id}' without resource");
                     self.cluster.reports.config_error("unpack_simple_rsc_ticket", text);
-                    Named::Nothing
+                    Operands::Invalid
                 }
-                Some(name) if self.constrained(name).is_some() => Named::Simple,
+                Some(name) if self.find_resource(name).is_some() => Operands::Simple,
                 Some(name) => {
                     let set = self.side_as_set(name, xml.attr("rsc-role"), false);
                     if set.is_none() {
-                        self.no_such("unpack_rsc_ticket_tags", xml, name);
+                        self.report_invalid_reference("unpack_rsc_ticket_tags", xml, name);
                     }
-                    set.map_or(Named::Nothing, |set| Named::Sets(vec![set]))
+                    set.map_or(Operands::Invalid, |set| Operands::Sets(vec![set]))
                 }
             }
         };
-        match named {
-            Named::Nothing => {}
-            Named::Simple => {
-                const PLACE: &str = "unpack_simple_rsc_ticket";
+        match operands {
+            Operands::Invalid => {}
+            Operands::Simple => {
+                const LOG_FUNCTION: &str = "unpack_simple_rsc_ticket";
                 let names = ("rsc", "rsc-instance");
-                let Some(rsc) = self.side(xml, PLACE, names, Kind::ConfigError) else { return };
-                self.need_ticket(rsc, ticket, xml, (xml.attr("rsc-role"), policy));
+                let Some(rsc) = self.resolve_side(xml, LOG_FUNCTION, names, Kind::ConfigError)
+                else {
+                    return;
+                };
+                self.add_ticket_constraint(rsc, ticket, xml, (xml.attr("rsc-role"), policy));
             }
-            Named::Sets(sets) => {
+            Operands::Sets(sets) => {
                 for set in sets {
                     for member in &set.members {
-                        let Some(rsc) = self.member(&set, member, "unpack_rsc_ticket_set") else {
+                        let Some(rsc) = self.find_member(&set, member, "unpack_rsc_ticket_set")
+                        else {
                             return;
                         };
-                        self.need_ticket(rsc, ticket, xml, (set.role.as_deref(), policy));
+                        self.add_ticket_constraint(rsc, ticket, xml, (set.role.as_deref(), policy));
                     }
                 }
             }
         }
     }
 
-    fn need_ticket(
+    fn add_ticket_constraint(
         &mut self,
         rsc: RscIdx,
         ticket: &str,
@@ -89,58 +93,62 @@ impl ConstraintUnpacker<'_> {
             );
             self.cluster.reports.config_error("rsc_ticket_new", text);
         }
-        let loss = match policy.map(str::to_ascii_lowercase).as_deref() {
-            Some("fence") if self.cluster.options.fencing => TicketLoss::Fence,
-            Some("freeze") => TicketLoss::Freeze,
-            Some("demote") => TicketLoss::Demote,
-            Some("stop" | "fence") => TicketLoss::Stop,
-            _ if role == Role::Promoted => TicketLoss::Demote,
-            _ => TicketLoss::Stop,
+        let loss_policy = match policy.map(str::to_ascii_lowercase).as_deref() {
+            Some("fence") if self.cluster.options.fencing => LossPolicy::Fence,
+            Some("freeze") => LossPolicy::Freeze,
+            Some("demote") => LossPolicy::Demote,
+            Some("stop" | "fence") => LossPolicy::Stop,
+            _ if role == Role::Promoted => LossPolicy::Demote,
+            _ => LossPolicy::Stop,
         };
-        let need = TicketNeed { ticket: ticket.into(), source: xml.id(), role, loss };
-        self.constraints.ticket_needs.add(rsc, need.clone());
-        self.apply_ticket(rsc, &need);
+        let constraint =
+            TicketConstraint { ticket: ticket.into(), source: xml.id(), role, loss_policy };
+        self.constraints.tickets.add(rsc, constraint.clone());
+        self.apply_ticket(rsc, &constraint);
     }
 
-    fn apply_ticket(&mut self, rsc: RscIdx, need: &TicketNeed) {
-        let ticket = self.cluster.tickets.get(&need.ticket).cloned().unwrap_or_default();
+    /// Bans a resource, or applies the loss policy, unless the ticket is granted and not in
+    /// standby.
+    fn apply_ticket(&mut self, rsc: RscIdx, constraint: &TicketConstraint) {
+        let ticket = self.cluster.tickets.get(&constraint.ticket).cloned().unwrap_or_default();
         if ticket.granted && !ticket.standby {
             return;
         }
-        self.cluster.because(|cluster| ticket_cause(cluster, need));
+        self.cluster.because(|cluster| ticket_cause(cluster, constraint));
         if !self.cluster[rsc].children.is_empty() {
             for child in self.cluster[rsc].children.clone() {
-                self.apply_ticket(child, need);
+                self.apply_ticket(child, constraint);
             }
             return;
         }
         if !ticket.granted && !self.cluster[rsc].running_on.is_empty() {
-            self.lose_ticket(rsc, need);
-        } else if need.role != Role::Promoted || need.loss == TicketLoss::Stop {
+            self.apply_loss_policy(rsc, constraint);
+        } else if constraint.role != Role::Promoted || constraint.loss_policy == LossPolicy::Stop {
             self.cluster.add_score_everywhere(rsc, -INFINITY);
         }
     }
 
-    fn lose_ticket(&mut self, rsc: RscIdx, need: &TicketNeed) {
-        let role_matches = need.role == Role::Unknown || need.role == self.cluster[rsc].role;
-        match need.loss {
-            TicketLoss::Stop => self.cluster.add_score_everywhere(rsc, -INFINITY),
-            TicketLoss::Demote => {
-                if need.role != Role::Promoted {
+    fn apply_loss_policy(&mut self, rsc: RscIdx, constraint: &TicketConstraint) {
+        let role_matches =
+            constraint.role == Role::Unknown || constraint.role == self.cluster[rsc].role;
+        match constraint.loss_policy {
+            LossPolicy::Stop => self.cluster.add_score_everywhere(rsc, -INFINITY),
+            LossPolicy::Demote => {
+                if constraint.role != Role::Promoted {
                     self.cluster.add_score_everywhere(rsc, -INFINITY);
                 }
             }
-            TicketLoss::Fence if role_matches => {
+            LossPolicy::Fence if role_matches => {
                 self.cluster.add_score_everywhere(rsc, -INFINITY);
                 for node in self.cluster[rsc].running_on.clone() {
                     self.cluster.fence_node(node, "deadman ticket was lost", false);
                 }
             }
-            TicketLoss::Freeze if role_matches => {
+            LossPolicy::Freeze if role_matches => {
                 self.cluster[rsc].flags.clear(RscFlags::MANAGED);
                 self.cluster[rsc].flags.set(RscFlags::BLOCKED);
             }
-            TicketLoss::Fence | TicketLoss::Freeze => {}
+            LossPolicy::Fence | LossPolicy::Freeze => {}
         }
     }
 }

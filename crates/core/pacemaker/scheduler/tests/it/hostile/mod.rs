@@ -1,7 +1,7 @@
-//! Configurations that make no sense: whatever an attribute says, there is a plan, soon.
+//! Nonsensical configurations: whatever value an attribute has, a plan is computed in bounded time.
 //!
-//! `SCHEDULER_HOSTILE=N` takes N changes instead of a few, and the cases of
-//! `SYSTOLE_SCHEDULER_CASES` beside the one here.
+//! `SCHEDULER_HOSTILE=N` tries N mutations instead of a few, and also mutates the cases in
+//! `SYSTOLE_SCHEDULER_CASES`.
 
 #![allow(clippy::disallowed_methods, reason = "a test reads its cases")]
 #![allow(clippy::disallowed_types, reason = "a test takes the time")]
@@ -29,30 +29,34 @@ fn plan(document: &Document) -> Option<Plan> {
     Some(plan)
 }
 
-/// Plans, and says for which change it took too long or failed.
-fn survives(document: &Document, what: &str) {
+/// Computes a plan, and names the mutation if that fails or takes too long.
+fn assert_plans_in_time(document: &Document, what: &str) {
     let since = Instant::now();
     let done = std::panic::catch_unwind(|| plan(document).is_some());
     assert!(done.is_ok(), "it fails: {what}");
     assert!(since.elapsed() < PATIENCE, "{:?}: {what}", since.elapsed());
 }
 
-/// Every attribute, with an id that something else has.
-fn places(document: &Document) -> Vec<(NodeId, String)> {
+/// Every attribute of the document, as its element and its name.
+fn all_attributes(document: &Document) -> Vec<(NodeId, String)> {
     let elements = document.root().descendants().filter(|node| node.is_element());
     elements
         .flat_map(|node| node.attrs().map(move |attr| (node.id(), attr.name.to_owned())))
         .collect()
 }
 
-fn worse(document: &Document, places: &[(NodeId, String)], rng: &mut Rng) -> (Document, String) {
+fn mutate(
+    document: &Document,
+    attributes: &[(NodeId, String)],
+    rng: &mut Rng,
+) -> (Document, String) {
     let mut copy = document.snapshot();
-    let count = u64::try_from(places.len()).expect("few");
+    let count = u64::try_from(attributes.len()).expect("few");
     let at = usize::try_from(rng.next_u64() % count).expect("few");
-    let (node, name) = &places[at];
+    let (node, name) = &attributes[at];
     let path = document.node(*node).path();
     let other = usize::try_from(rng.next_u64() % count).expect("few");
-    let (other, other_name) = &places[other];
+    let (other, other_name) = &attributes[other];
     let other = document.node(*other).attr(other_name).unwrap_or_default().to_owned();
     let value = match rng.next_u64() % 14 {
         0 => None,
@@ -87,12 +91,12 @@ fn whatever_an_attribute_says() {
         let texts = files.iter().map(|file| std::fs::read(file).expect("readable"));
         documents.extend(texts.map(|text| Document::parse(&text).expect("XML")));
     }
-    let all: Vec<_> = documents.iter().map(places).collect();
+    let all: Vec<_> = documents.iter().map(all_attributes).collect();
     let mut rng = Rng::new(7);
     for change in 0..wanted.unwrap_or(CHANGES) {
         let at = usize::try_from(change).expect("few") % documents.len();
-        let (document, what) = worse(&documents[at], &all[at], &mut rng);
-        survives(&document, &format!("document {at}, change {change}: {what}"));
+        let (document, what) = mutate(&documents[at], &all[at], &mut rng);
+        assert_plans_in_time(&document, &format!("document {at}, change {change}: {what}"));
     }
 }
 
@@ -142,7 +146,7 @@ fn many_constraints_and_such_as_go_round() {
                      <rsc_colocation id='c{at}' rsc='r{at}' with-rsc='r{other}' score='10'/>"
                 );
             }
-            survives(&cluster_with(&primitives(count), &constraints), what);
+            assert_plans_in_time(&cluster_with(&primitives(count), &constraints), what);
         }
         let mut constraints = String::new();
         for at in 0..5000 {
@@ -153,7 +157,7 @@ fn many_constraints_and_such_as_go_round() {
                  <rsc_order id='o{at}' first='r{one}' then='r{two}' kind='Optional'/>"
             );
         }
-        survives(&cluster_with(&primitives(30), &constraints), "ten thousand");
+        assert_plans_in_time(&cluster_with(&primitives(30), &constraints), "ten thousand");
     };
     let thread =
         std::thread::Builder::new().stack_size(sansio::STACK_BYTES).spawn(test).expect("a thread");
