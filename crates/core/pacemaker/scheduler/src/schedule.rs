@@ -11,7 +11,8 @@ use crate::{phases, revision, settling};
 impl Plan {
     /// Computes the next transition of a cluster.
     ///
-    /// For an input that the planner has prepared, the phases may run several times (SCHED-39, SCHED-52).
+    /// For an input that the planner has prepared, the phases may run several times (SCHED-39,
+    /// SCHED-52).
     pub fn make(cluster: Cluster, log_options: Telling) -> Self {
         if settling::is_possible(&cluster) {
             settling::plan(&cluster, log_options)

@@ -36,7 +36,8 @@ impl ActionScheduler<'_> {
             && !mutant::active("SCHED-26/weaken")
     }
 
-    /// [SCHED-35] A fence device inherits `allow-migrate` from the defaults, but has no such action.
+    /// [SCHED-35] A fence device inherits `allow-migrate` from the defaults, but has no such
+    /// action.
     fn is_fence_device(&self, rsc: RscIdx) -> bool {
         self.cluster[rsc].is(RscFlags::FENCE_DEVICE)
             && !mutant::active("SCHED-35/remove")

@@ -18,7 +18,8 @@ use self::recurring::UnpromotedOp;
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 use crate::notifications::Notifications;
 
-/// What the later phases need to know about the resources' actions, apart from the actions themselves.
+/// What the later phases need to know about the resources' actions, apart from the actions
+/// themselves.
 pub(crate) struct ResourceActions {
     pub(crate) notifications: Notifications,
     pub(crate) unpromoted_ops: Vec<UnpromotedOp>,

@@ -99,6 +99,15 @@ impl ProbeScheduler<'_> {
         }
     }
 
+    /// Probes a resource on a node if that is needed. Returns whether a probe was created.
+    fn create_probe(&mut self, rsc: RscIdx, node: NodeIdx) -> bool {
+        match self.cluster[rsc].kind() {
+            Kind::Primitive | Kind::Group => self.probe_primitive_or_group(rsc, node),
+            Kind::Clone => self.probe_clone(rsc, node),
+            Kind::Bundle => self.probe_bundle(rsc, node),
+        }
+    }
+
     fn probe_all(&mut self, list: &[RscIdx], node: NodeIdx) -> bool {
         let mut any = false;
         for rsc in list.iter().copied() {
@@ -314,14 +323,5 @@ impl ProbeScheduler<'_> {
             }
         }
         any
-    }
-
-    /// Probes a resource on a node if that is needed. Returns whether a probe was created.
-    fn create_probe(&mut self, rsc: RscIdx, node: NodeIdx) -> bool {
-        match self.cluster[rsc].kind() {
-            Kind::Primitive | Kind::Group => self.probe_primitive_or_group(rsc, node),
-            Kind::Clone => self.probe_clone(rsc, node),
-            Kind::Bundle => self.probe_bundle(rsc, node),
-        }
     }
 }

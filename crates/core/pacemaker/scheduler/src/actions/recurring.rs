@@ -238,7 +238,8 @@ impl ActionScheduler<'_> {
                 }
             }
             self.order_monitor_after_stops(rsc, other, monitor);
-            // A controller that exits cancels its monitors, and the DC would wait for their results.
+            // A controller that exits cancels its monitors, and the DC would wait for their
+            // results.
             if !self.cluster[other].online
                 || self.cluster[other].unclean
                 || self.cluster[other].shutdown

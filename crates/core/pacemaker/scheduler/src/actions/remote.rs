@@ -21,8 +21,8 @@ enum ConnectionState {
     Stopped,
 }
 
-/// Orders each action on a remote node with the start or stop of the node's connection. A node whose
-/// connection cannot be recovered is marked for fencing.
+/// Orders each action on a remote node with the start or stop of the node's connection. A node
+/// whose connection cannot be recovered is marked for fencing.
 pub(crate) fn order_remote_connections(cluster: &mut Cluster, orderings: &mut Orderings) {
     RemoteOrderer { cluster, orderings }.order_all();
 }

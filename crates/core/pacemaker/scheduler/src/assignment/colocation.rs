@@ -359,6 +359,14 @@ impl Assigner<'_> {
         }
     }
 
+    /// Visits one resource in a walk.
+    pub(super) fn add_colocated_scores(&mut self, rsc: RscIdx, walk: &mut ScoreWalk) {
+        match self.cluster[rsc].kind() {
+            Kind::Primitive | Kind::Clone | Kind::Bundle => self.add_resource_scores(rsc, walk),
+            Kind::Group => self.add_group_scores(rsc, walk),
+        }
+    }
+
     /// Adds the scores of a primitive, clone or bundle, and continues the walk from there.
     fn add_resource_scores(&mut self, source: RscIdx, walk: &mut ScoreWalk) {
         if self.cluster[source].is(RscFlags::UPDATING_NODES)
@@ -483,14 +491,6 @@ impl Assigner<'_> {
                 Some((_, score)) if merge => entry.score = add_scores(entry.score, *score),
                 Some(_) => {}
             }
-        }
-    }
-
-    /// Visits one resource in a walk.
-    pub(super) fn add_colocated_scores(&mut self, rsc: RscIdx, walk: &mut ScoreWalk) {
-        match self.cluster[rsc].kind() {
-            Kind::Primitive | Kind::Clone | Kind::Bundle => self.add_resource_scores(rsc, walk),
-            Kind::Group => self.add_group_scores(rsc, walk),
         }
     }
 

@@ -108,9 +108,8 @@ impl Assigner<'_> {
     /// Sorts the top-level resources for a placement strategy that considers utilization.
     fn sort_resources(&mut self) {
         let order = self.cluster.node_order.clone();
-        let score = |this: &Self, node: NodeIdx| this.cluster[node].score;
         let nodes = merge_sort(&order, &mut |a, b| {
-            compare_nodes(self.cluster, a, b, &|node| score(self, node), None)
+            compare_nodes(self.cluster, a, b, &|node| self.cluster[node].score, None)
         });
         let top = self.cluster.top.clone();
         self.cluster.top = merge_sort(&top, &mut |a, b| self.compare_resources(a, b, &nodes));

@@ -58,6 +58,17 @@ impl AddOrderings for ImplicitConstraints<'_> {
     }
 }
 
+impl ImplicitConstraints<'_> {
+    fn add_for_resource(&mut self, rsc: RscIdx) {
+        match self.cluster[rsc].kind() {
+            Kind::Primitive => self.add_for_primitive(rsc),
+            Kind::Group => self.add_for_group(rsc),
+            Kind::Clone => self.add_for_clone(rsc),
+            Kind::Bundle => self.add_for_bundle(rsc),
+        }
+    }
+}
+
 /// Primitives.
 impl ImplicitConstraints<'_> {
     fn add_for_primitive(&mut self, rsc: RscIdx) {
@@ -398,14 +409,5 @@ impl ImplicitConstraints<'_> {
         self.order_before(rsc, Task::Stop, unfence, ORDERED | same_node);
         let relation = Relation::FIRST_IMPLIES_SAME_NODE_THEN | same_node;
         self.order_action(unfence, rsc, Task::Start, relation);
-    }
-
-    fn add_for_resource(&mut self, rsc: RscIdx) {
-        match self.cluster[rsc].kind() {
-            Kind::Primitive => self.add_for_primitive(rsc),
-            Kind::Group => self.add_for_group(rsc),
-            Kind::Clone => self.add_for_clone(rsc),
-            Kind::Bundle => self.add_for_bundle(rsc),
-        }
     }
 }

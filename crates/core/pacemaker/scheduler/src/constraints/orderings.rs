@@ -5,16 +5,6 @@
 use pcmk_types::Task;
 use sched_model::{ActionIdx, Cluster, Relation, RscFlags, RscIdx};
 
-impl Endpoint {
-    pub(crate) fn of_task(rsc: RscIdx, task: Task) -> Self {
-        Self { rsc: Some(rsc), action: None, task: Some(task) }
-    }
-
-    pub(crate) fn of_action(action: ActionIdx) -> Self {
-        Self { action: Some(action), ..Self::default() }
-    }
-}
-
 /// An ordering between two actions, which need not exist yet.
 #[derive(Debug, Clone)]
 pub(crate) struct ActionOrdering {
@@ -33,6 +23,16 @@ pub(crate) struct Endpoint {
     pub(crate) action: Option<ActionIdx>,
     /// A task with an interval of 0.
     pub(crate) task: Option<Task>,
+}
+
+impl Endpoint {
+    pub(crate) fn of_task(rsc: RscIdx, task: Task) -> Self {
+        Self { rsc: Some(rsc), action: None, task: Some(task) }
+    }
+
+    pub(crate) fn of_action(action: ActionIdx) -> Self {
+        Self { action: Some(action), ..Self::default() }
+    }
 }
 
 /// All orderings, in the order in which they were added and will be resolved.
@@ -89,7 +89,8 @@ impl Orderings {
         self.all.iter()
     }
 
-    /// Extends an ordering of starts, stops or role changes to the live migrations of the resources.
+    /// Extends an ordering of starts, stops or role changes to the live migrations of the
+    /// resources.
     fn order_migrations(&mut self, cluster: &Cluster, order: &ActionOrdering) {
         let (Some(first), Some(then)) = (order.first.rsc, order.then.rsc) else { return };
         if first == then || cluster.is_inside(first, then) || cluster.is_inside(then, first) {

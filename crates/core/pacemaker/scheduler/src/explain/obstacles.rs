@@ -1,4 +1,4 @@
-//! Finds and words the causes that keep a resource off nodes, or keep an action from running.
+//! Finds and describes the causes that keep a resource off nodes, or keep an action from running.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,9 +65,9 @@ impl Plan {
                 main.push(cause);
             }
         }
-        // That other instances occupy the other nodes is normal, so it is not the first cause.
+        // It is normal that other instances occupy the other nodes, so that cause comes last.
         main.sort_by_key(is_instance_limit);
-        // That a dependent cannot use an unavailable node either is not worth a line.
+        // A colocation that only rules out unavailable nodes is not worth mentioning.
         found.retain(|obstacle| {
             obstacle.cause.colocation.is_none()
                 || obstacle.nodes.iter().any(|node| self.is_available(*node))

@@ -24,8 +24,8 @@ impl Plan {
         found.or_else(|| self.restarted_host(rsc, on)).unwrap_or_default()
     }
 
-    /// The outcome and the cause for a resource that stays on its node, but whose start or migration
-    /// has not completed.
+    /// The outcome and the cause for a resource that stays on its node, but whose start or
+    /// migration has not completed.
     pub(super) fn unfinished_change(&self, rsc: RscIdx, on: NodeIdx) -> Option<(String, Cause)> {
         let cited = |node: NodeIdx, text: &str| {
             let (name, cause) = (&self[node].name, Cause::new("pending", text).of(self, rsc));

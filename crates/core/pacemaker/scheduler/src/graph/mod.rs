@@ -127,6 +127,15 @@ impl GraphBuilder<'_> {
         }
     }
 
+    /// Adds the actions of a resource and its children.
+    fn add_resource(&mut self, rsc: RscIdx) {
+        match self.cluster[rsc].kind() {
+            Kind::Primitive | Kind::Group => self.add_actions_then_children(rsc),
+            Kind::Clone => self.add_clone(rsc),
+            Kind::Bundle => self.add_bundle(rsc),
+        }
+    }
+
     fn add_actions_then_children(&mut self, rsc: RscIdx) {
         for action in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
             self.add_action(action);
@@ -213,18 +222,6 @@ impl GraphBuilder<'_> {
             same
         });
         before.reverse();
-    }
-}
-
-/// How an action is written.
-impl GraphBuilder<'_> {
-    /// Adds the actions of a resource and its children.
-    fn add_resource(&mut self, rsc: RscIdx) {
-        match self.cluster[rsc].kind() {
-            Kind::Primitive | Kind::Group => self.add_actions_then_children(rsc),
-            Kind::Clone => self.add_clone(rsc),
-            Kind::Bundle => self.add_bundle(rsc),
-        }
     }
 }
 

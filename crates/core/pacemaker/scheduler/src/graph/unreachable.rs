@@ -8,7 +8,7 @@ use sched_model::{ActionFlags, ActionIdx};
 use super::GraphBuilder;
 
 impl GraphBuilder<'_> {
-    /// Such an action never runs, so the tools must not predict it.
+    /// An action with a missing input never runs, so the tools must not predict it.
     pub(super) fn drop_unreachable_actions(&mut self) {
         let is_missing =
             |input: &ActionIdx| !self.cluster.actions[*input].is(ActionFlags::ADDED_TO_GRAPH);

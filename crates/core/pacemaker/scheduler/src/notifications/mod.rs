@@ -26,9 +26,9 @@ use crate::common::graph_filter::belongs_in_graph;
 pub(crate) struct TaskNotifications {
     task: Task,
     /// The beginning and the confirmation of the pre-notifications.
-    pre: Option<(ActionIdx, ActionIdx)>,
+    pre: Option<ActionPair>,
     /// The beginning and the confirmation of the post-notifications.
-    post: Option<(ActionIdx, ActionIdx)>,
+    post: Option<ActionPair>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -39,7 +39,7 @@ pub(crate) struct CloneNotifications {
     demote: Option<TaskNotifications>,
 }
 
-/// The pseudo-actions that mark the beginning and the completion of something.
+/// The pseudo-actions that mark the beginning and the completion of a task or notification.
 type ActionPair = (ActionIdx, ActionIdx);
 
 impl CloneNotifications {

@@ -62,7 +62,8 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
             owed.repeated_starts.push(start);
         }
     }
-    // The others may have been notified while the action had only lost its controller.
+    // If the action only lost its controller, the other instances may have been notified before it
+    // completed. All active instances are then notified again.
     let is_late = |(rsc, _): &(RscIdx, _)| owed.receivers.iter().any(|(it, _)| it == rsc);
     if owed.subjects.iter().any(is_late) {
         let active =

@@ -58,8 +58,8 @@ impl Orderer<'_> {
         }
     }
 
-    /// [SCHED-34] Blocks what follows a start or promotion that was found to be unrunnable only after
-    /// its successors had been evaluated.
+    /// [SCHED-34] Blocks what follows a start or promotion that was found to be unrunnable only
+    /// after its successors had been evaluated.
     pub(super) fn block_ordered_after(&mut self) {
         let blocks = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::ASYMMETRIC;
         let mut open: Vec<ActionIdx> = self.cluster.actions.latest_first().collect();

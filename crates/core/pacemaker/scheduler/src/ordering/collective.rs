@@ -13,6 +13,30 @@ use crate::assignment::primitive::force_stop;
 use crate::common::resources::{compatible_instance, has_instances, instances_of};
 
 impl Orderer<'_> {
+    /// Applies one relation to two actions, as the kind of `rsc` requires.
+    ///
+    /// `flags` are the effective flags of `first`, and `filter` selects the flags that may change.
+    /// `node` limits the effect on members and instances to those on one node.
+    #[expect(clippy::too_many_arguments, reason = "what the relation is looked at with")]
+    pub(super) fn update_ordered(
+        &mut self,
+        rsc: RscIdx,
+        first: ActionIdx,
+        then: ActionIdx,
+        node: Option<NodeIdx>,
+        flags: ActionFlags,
+        filter: ActionFlags,
+        relation: Relation,
+    ) -> ChangedEnds {
+        match self.cluster[rsc].kind() {
+            Kind::Primitive => self.update_own_ordered(first, then, flags, filter, relation),
+            Kind::Group => self.update_group_ordered(first, then, node, flags, filter, relation),
+            Kind::Clone | Kind::Bundle => {
+                self.update_instances_ordered(first, then, node, flags, filter, relation)
+            }
+        }
+    }
+
     /// Applies a relation to a group's action, and to the same task of each member.
     fn update_group_ordered(
         &mut self,
@@ -170,7 +194,7 @@ impl Orderer<'_> {
         self.cluster.reports.info("unassign_if_mandatory", || {
             format!(
                 "Inhibiting {} from being active because there is no {} instance to \
-                             interleave",
+                 interleave",
                 self.cluster[then_instance].id, self.cluster[first_rsc].id
             )
         });
@@ -197,30 +221,6 @@ impl Orderer<'_> {
         match inside {
             Some(inside) => self.cluster.latest_action(inside, task, None),
             None => self.cluster.latest_action(instance, task, node),
-        }
-    }
-
-    /// Applies one relation to two actions, as the kind of `rsc` requires.
-    ///
-    /// `flags` are the effective flags of `first`, and `filter` selects the flags that may change.
-    /// `node` limits the effect on members and instances to those on one node.
-    #[expect(clippy::too_many_arguments, reason = "what the relation is looked at with")]
-    pub(super) fn update_ordered(
-        &mut self,
-        rsc: RscIdx,
-        first: ActionIdx,
-        then: ActionIdx,
-        node: Option<NodeIdx>,
-        flags: ActionFlags,
-        filter: ActionFlags,
-        relation: Relation,
-    ) -> ChangedEnds {
-        match self.cluster[rsc].kind() {
-            Kind::Primitive => self.update_own_ordered(first, then, flags, filter, relation),
-            Kind::Group => self.update_group_ordered(first, then, node, flags, filter, relation),
-            Kind::Clone | Kind::Bundle => {
-                self.update_instances_ordered(first, then, node, flags, filter, relation)
-            }
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Derives the flags of a pseudo-action of a group, clone or bundle from the actions of its members.
+//! Derives the flags of a pseudo-action of a group, clone or bundle from the actions of its
+//! members.
 
 use pcmk_types::Task;
 use pcmk_types::key::split_op_key;

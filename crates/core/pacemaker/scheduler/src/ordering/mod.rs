@@ -64,7 +64,8 @@ pub(crate) struct OrderingOutcome {
     pub(crate) unpaired: Vec<BlockedAssignment>,
 }
 
-/// Turns the orderings into edges between actions, and decides which actions are required and runnable.
+/// Turns the orderings into edges between actions, and decides which actions are required and
+/// runnable.
 pub(crate) fn apply_orderings(
     cluster: &mut Cluster,
     constraints: &Constraints,

@@ -208,7 +208,8 @@ fn order_probes_before_stops(cluster: &mut Cluster, order: &ActionOrdering) {
     }
 }
 
-/// [SCHED-55] No stop waits for such a probe, because the unfencing may fail for ever.
+/// [SCHED-55] Whether a probe waits for a required unfencing. No stop waits for such a probe,
+/// because the unfencing may never succeed.
 fn awaits_unfencing(cluster: &Cluster, probe: ActionIdx) -> bool {
     let mut inputs = cluster.actions[probe].before.iter().map(|edge| &cluster.actions[edge.action]);
     cluster.verdict.is_planned

@@ -19,7 +19,8 @@ const LOG_FUNCTION: &str = "pcmk__unpack_constraints";
 
 /// Builds the constraint tables from node health and the `constraints` section.
 ///
-/// A ticket constraint takes effect at once: it may ban or block resources and mark nodes as unclean.
+/// A ticket constraint takes effect at once: it may ban or block resources and mark nodes as
+/// unclean.
 pub(crate) fn unpack_constraints(cluster: &mut Cluster) -> Constraints {
     let constraints = Constraints::new(cluster.resources.len());
     let mut unpacker = ConstraintUnpacker { cluster, constraints };
