@@ -1,24 +1,30 @@
-//! Actions of a primitive: from its role to its next, step by step.
+//! Creates the actions of a primitive.
+//!
+//! The primitive is first taken down to `Stopped` and back up to its current role, with actions
+//! that are optional unless it must move or restart. From there it is taken to its next role.
 
 use pcmk_types::Task;
+use sansio::mutant;
 use sched_model::role::MultiplyActive;
-use sched_model::{ActionFlags, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::{ActionFlags, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
-use crate::plan::Plan;
+use super::{ActionScheduler, order_after_unfencing};
+use crate::constraints::{Endpoint, Orderings};
+use crate::detail_log::{log_broken_migration, log_if_not_unfenced};
 
-/// What changes a role by one step.
+/// The action that leads from one role to an adjacent one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Step {
+enum RoleStep {
     Stop,
     Start,
     Promote,
     Demote,
-    /// The roles make no sense, and nothing is done.
-    Nonsense,
+    /// The roles are not adjacent, so no action is created.
+    Invalid,
 }
 
-/// The role that is the next on the way to another.
-fn role_on_the_way(from: Role, to: Role) -> Role {
+/// The first role after `from` on the way to `to`.
+fn next_role_towards(from: Role, to: Role) -> Role {
     use Role::{Promoted, Started, Stopped, Unknown, Unpromoted};
     match (from, to) {
         (Unknown, Unknown) => Unknown,
@@ -30,85 +36,90 @@ fn role_on_the_way(from: Role, to: Role) -> Role {
     }
 }
 
-/// What brings a role to the next; nothing where it is there.
-fn step(from: Role, to: Role) -> Option<Step> {
+/// The action between two adjacent roles, or `None` if none is needed.
+fn step_between(from: Role, to: Role) -> Option<RoleStep> {
     use Role::{Promoted, Started, Stopped, Unknown, Unpromoted};
     match (from, to) {
         (Stopped, Stopped)
         | (Started, Started | Unpromoted)
         | (Unpromoted, Unpromoted)
         | (Promoted, Promoted) => None,
-        (Unknown | Started | Unpromoted, Stopped) | (Unpromoted, Started) => Some(Step::Stop),
-        (Stopped, Started | Unpromoted) => Some(Step::Start),
-        (Started | Unpromoted, Promoted) => Some(Step::Promote),
-        (Promoted, Stopped | Started | Unpromoted) => Some(Step::Demote),
-        _ => Some(Step::Nonsense),
+        (Unknown | Started | Unpromoted, Stopped) | (Unpromoted, Started) => Some(RoleStep::Stop),
+        (Stopped, Started | Unpromoted) => Some(RoleStep::Start),
+        (Started | Unpromoted, Promoted) => Some(RoleStep::Promote),
+        (Promoted, Stopped | Started | Unpromoted) => Some(RoleStep::Demote),
+        _ => Some(RoleStep::Invalid),
     }
 }
 
-/// What is found out about a resource before its actions are made.
-struct Move {
+/// How a primitive gets from its current node to its assigned one.
+struct MoveDecision {
     current: Option<NodeIdx>,
     moving: bool,
     migrates: bool,
-    stop: bool,
-    promote: bool,
+    /// The stop and the start are required, as for a move or a recovery.
+    needs_stop: bool,
+    /// The promotion is required although the resource is already promoted.
+    needs_promote: bool,
 }
 
-impl Plan {
-    pub(crate) fn create_primitive_actions(&mut self, rsc: RscIdx) {
-        if self[rsc].next_role == Role::Unknown {
-            let placed = self[rsc].assigned.is_some();
-            self[rsc].next_role = if placed { Role::Started } else { Role::Stopped };
+impl ActionScheduler<'_> {
+    pub(super) fn create_primitive_actions(&mut self, rsc: RscIdx) {
+        if self.cluster[rsc].next_role == Role::Unknown {
+            let is_assigned = self.cluster[rsc].assigned.is_some();
+            self.cluster[rsc].next_role = if is_assigned { Role::Started } else { Role::Stopped };
         }
-        let mut plan = self.look_at_move(rsc);
-        if self[rsc].is(RscFlags::START_PENDING) {
-            let node = self[rsc].assigned_node();
-            let start = self.task_action(rsc, Task::Start, node, true);
-            self.actions[start].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
+        let mut decision = self.decide_move(rsc);
+        if self.cluster[rsc].is(RscFlags::START_PENDING) {
+            let node = self.cluster[rsc].assigned_node();
+            let start = self.cluster.task_action(rsc, Task::Start, node, true);
+            self.cluster.actions[start].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
         }
-        if plan.moving {
-            // Stopped where it is anyway.
-        } else if self[rsc].is(RscFlags::FAILED) {
-            if self[rsc].is(RscFlags::STOP_IF_FAILED) {
-                plan.stop = true;
+        if decision.moving {
+            // A move already requires the stop.
+        } else if self.cluster[rsc].is(RscFlags::FAILED) {
+            if self.cluster[rsc].is(RscFlags::STOP_IF_FAILED) {
+                decision.needs_stop = true;
             } else {
-                plan.promote = self[rsc].next_role == Role::Promoted;
+                decision.needs_promote = self.cluster[rsc].next_role == Role::Promoted;
             }
-        } else if self[rsc].is(RscFlags::BLOCKED) {
-            plan.stop = true;
-        } else if self[rsc].role > Role::Started
-            && plan.current.is_some()
-            && self[rsc].assigned.is_some()
+        } else if self.cluster[rsc].is(RscFlags::BLOCKED) {
+            decision.needs_stop = true;
+        } else if self.cluster[rsc].role > Role::Started
+            && decision.current.is_some()
+            && self.cluster[rsc].assigned.is_some()
         {
-            let node = self[rsc].assigned_node();
-            let start = self.task_action(rsc, Task::Start, node, true);
-            plan.stop |= !self.actions[start].is(ActionFlags::OPTIONAL);
+            let node = self.cluster[rsc].assigned_node();
+            let start = self.cluster.task_action(rsc, Task::Start, node, true);
+            decision.needs_stop |= !self.cluster.actions[start].is(ActionFlags::OPTIONAL);
         }
-        plan.promote |= self.repeats_promotion(rsc);
-        self.restart(rsc, &plan);
-        self.go_to_next_role(rsc);
+        decision.needs_promote |= self.repeats_promotion(rsc);
+        self.schedule_restart(rsc, &decision);
+        self.schedule_role_change(rsc);
         self.create_recurring(rsc);
-        if let Some(current) = plan.current.filter(|_| plan.migrates) {
+        if let Some(current) = decision.current.filter(|_| decision.migrates) {
             self.create_migration(rsc, current);
         }
     }
 
-    fn look_at_move(&mut self, rsc: RscIdx) -> Move {
-        let (current, all, clean) = self.active_node(rsc);
-        for node in self[rsc].dangling.clone() {
-            self.abort_migration(rsc, node);
+    /// Decides whether the resource moves or migrates, and how to recover it if it is active on
+    /// several nodes or its migration was interrupted.
+    fn decide_move(&mut self, rsc: RscIdx) -> MoveDecision {
+        let (current, all, clean) = self.cluster.active_node(rsc);
+        for node in self.cluster[rsc].dangling.clone() {
+            self.stop_dangling_migration(rsc, node);
         }
-        let assigned = self[rsc].assigned_node();
+        let assigned = self.cluster[rsc].assigned_node();
         let moving = current.is_some()
             && assigned.is_some()
             && current != assigned
-            && self[rsc].next_role >= Role::Started;
+            && self.cluster[rsc].next_role >= Role::Started;
         let migrates = moving && self.can_migrate(rsc, current);
-        let mut plan = Move { current, moving, migrates, stop: moving, promote: false };
-        let resource = &self[rsc];
+        let mut decision =
+            MoveDecision { current, moving, migrates, needs_stop: moving, needs_promote: false };
+        let resource = &self.cluster[rsc];
         let (source, target) = (resource.partial_source, resource.partial_target);
-        let mut multiply = false;
+        let mut is_multiply_active = false;
         if source.is_some()
             && target.is_some()
             && migrates
@@ -116,194 +127,219 @@ impl Plan {
             && current == source
             && assigned == target
         {
-            // The migration goes on.
+            // The partial migration can continue.
         } else if source.is_some() || target.is_some() {
-            self.log_broken_migration(rsc, all);
-            plan.stop = true;
-            plan.migrates = false;
-            let resource = &mut self[rsc];
+            log_broken_migration(self.cluster, rsc, all);
+            decision.needs_stop = true;
+            decision.migrates = false;
+            let resource = &mut self.cluster[rsc];
             (resource.partial_source, resource.partial_target) = (None, None);
         } else {
             let counted = if resource.is(RscFlags::NEEDS_FENCING) { all } else { clean };
-            multiply = counted > 1;
+            is_multiply_active = counted > 1;
         }
-        if multiply {
-            self.tell_multiply_active(
+        if is_multiply_active {
+            self.report_multiply_active(
                 rsc,
-                if self[rsc].is(RscFlags::NEEDS_FENCING) { all } else { clean },
+                if self.cluster[rsc].is(RscFlags::NEEDS_FENCING) { all } else { clean },
             );
-            match self[rsc].multiply_active {
-                MultiplyActive::Restart => plan.stop = true,
+            match self.cluster[rsc].multiply_active {
+                MultiplyActive::Restart => decision.needs_stop = true,
                 MultiplyActive::Unexpected => {
-                    plan.stop = true;
-                    self[rsc].flags.set(RscFlags::STOP_UNEXPECTED);
+                    decision.needs_stop = true;
+                    self.cluster[rsc].flags.set(RscFlags::STOP_UNEXPECTED);
                 }
                 _ => {}
             }
         } else {
-            self[rsc].flags.clear(RscFlags::STOP_UNEXPECTED);
+            self.cluster[rsc].flags.clear(RscFlags::STOP_UNEXPECTED);
         }
-        plan
+        decision
     }
 
-    fn tell_multiply_active(&self, rsc: RscIdx, count: usize) {
-        let resource = &self[rsc];
+    fn report_multiply_active(&self, rsc: RscIdx, count: usize) {
+        let resource = &self.cluster[rsc];
         let class = resource.def.class().unwrap_or("Untyped");
-        let how = match resource.multiply_active {
+        let response = match resource.multiply_active {
             MultiplyActive::Restart => "attempting recovery",
             MultiplyActive::Stop => "stopping all active instances",
             MultiplyActive::Block => "waiting for an administrator",
             MultiplyActive::Unexpected => "stopping unexpected instances",
         };
-        let text =
-            format!("{class} resource {} might be active on {count} nodes ({how})", resource.id);
-        self.reports.error("pcmk__primitive_create_actions", text);
+        let text = format!(
+            "{class} resource {} might be active on {count} nodes ({response})",
+            resource.id
+        );
+        self.cluster.reports.error("pcmk__primitive_create_actions", text);
         let text = "For more information, see \"What are multiply active resources?\" at \
                     https://projects.clusterlabs.org/w/clusterlabs/faq/";
-        self.reports.notice("pcmk__primitive_create_actions", text);
+        self.cluster.reports.notice("pcmk__primitive_create_actions", text);
     }
 
-    /// Stops a resource where it is, and brings it back to its role where it will be.
-    fn restart(&mut self, rsc: RscIdx, plan: &Move) {
-        self[rsc].flags.set(RscFlags::RESTARTING);
-        let mut role = self[rsc].role;
+    /// Creates the actions that stop the resource on its current node and restore its role on the
+    /// assigned node. They are optional unless `decision` requires them.
+    fn schedule_restart(&mut self, rsc: RscIdx, decision: &MoveDecision) {
+        self.cluster[rsc].flags.set(RscFlags::RESTARTING);
+        let mut role = self.cluster[rsc].role;
         while role != Role::Stopped {
-            let next = role_on_the_way(role, Role::Stopped);
-            let Some(step) = step(role, next) else { break };
-            self.take(step, rsc, plan.current, !plan.stop);
+            let next = next_role_towards(role, Role::Stopped);
+            let Some(step) = step_between(role, next) else { break };
+            self.schedule_step(step, rsc, decision.current, !decision.needs_stop);
             role = next;
         }
-        while self[rsc].role <= self[rsc].next_role
-            && role != self[rsc].role
-            && !self[rsc].is(RscFlags::BLOCKED)
+        while self.cluster[rsc].role <= self.cluster[rsc].next_role
+            && role != self.cluster[rsc].role
+            && !self.cluster[rsc].is(RscFlags::BLOCKED)
         {
-            let next = role_on_the_way(role, self[rsc].role);
-            let required = plan.stop || (next == Role::Promoted && plan.promote);
-            let Some(step) = step(role, next) else { break };
-            let node = self[rsc].assigned_node();
-            self.take(step, rsc, node, !required);
+            let next = next_role_towards(role, self.cluster[rsc].role);
+            let required =
+                decision.needs_stop || (next == Role::Promoted && decision.needs_promote);
+            let Some(step) = step_between(role, next) else { break };
+            let node = self.cluster[rsc].assigned_node();
+            self.schedule_step(step, rsc, node, !required);
             role = next;
         }
-        self[rsc].flags.clear(RscFlags::RESTARTING);
+        self.cluster[rsc].flags.clear(RscFlags::RESTARTING);
     }
 
-    fn go_to_next_role(&mut self, rsc: RscIdx) {
-        let mut role = self[rsc].role;
-        while role != self[rsc].next_role {
-            let next = role_on_the_way(role, self[rsc].next_role);
-            let Some(step) = step(role, next) else { break };
-            let node = self[rsc].assigned_node();
-            self.take(step, rsc, node, false);
+    /// Creates the required actions that lead from the current role to the next.
+    fn schedule_role_change(&mut self, rsc: RscIdx) {
+        let mut role = self.cluster[rsc].role;
+        while role != self.cluster[rsc].next_role {
+            let next = next_role_towards(role, self.cluster[rsc].next_role);
+            let Some(step) = step_between(role, next) else { break };
+            let node = self.cluster[rsc].assigned_node();
+            self.schedule_step(step, rsc, node, false);
             role = next;
         }
     }
 
-    fn take(&mut self, step: Step, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
+    fn schedule_step(
+        &mut self,
+        step: RoleStep,
+        rsc: RscIdx,
+        node: Option<NodeIdx>,
+        optional: bool,
+    ) {
         match step {
-            Step::Stop => self.stop(rsc, optional),
-            Step::Start => self.start(rsc, node, optional),
-            Step::Promote => self.promote(rsc, node, optional),
-            Step::Demote => {
-                for node in self[rsc].running_on.clone() {
+            RoleStep::Stop => self.schedule_stop(rsc, optional),
+            RoleStep::Start => self.schedule_start(rsc, node, optional),
+            RoleStep::Promote => self.schedule_promote(rsc, node, optional),
+            RoleStep::Demote => {
+                for node in self.cluster[rsc].running_on.clone() {
                     if !self.is_expected_on(rsc, Some(node)) {
-                        self.task_action(rsc, Task::Demote, Some(node), optional);
+                        self.cluster.task_action(rsc, Task::Demote, Some(node), optional);
                     }
                 }
             }
-            Step::Nonsense => {}
+            RoleStep::Invalid => {}
         }
     }
 
-    /// Whether a resource that is active more than once is left alone on a node.
+    /// Whether `multiple-active=stop_unexpected` leaves the resource running on this node.
     fn is_expected_on(&self, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         resource.is(RscFlags::STOP_UNEXPECTED | RscFlags::RESTARTING)
             && resource.next_role > Role::Stopped
             && node.is_some()
             && resource.assigned_node() == node
     }
 
-    fn stop(&mut self, rsc: RscIdx, optional: bool) {
+    /// Creates a stop on each node where the resource is active.
+    fn schedule_stop(&mut self, rsc: RscIdx, optional: bool) {
         let mut optional = optional;
-        for node in self[rsc].running_on.clone() {
+        for node in self.cluster[rsc].running_on.clone() {
             if self.is_expected_on(rsc, Some(node)) {
                 continue;
             }
-            if let Some(target) = self[rsc].partial_target {
-                if node == target && self[rsc].assigned_node() == Some(node) {
+            if let Some(target) = self.cluster[rsc].partial_target {
+                if node == target && self.cluster[rsc].assigned_node() == Some(node) {
                     continue;
                 }
                 optional = false;
             }
-            let stop = self.task_action(rsc, Task::Stop, Some(node), optional);
-            if self[rsc].assigned.is_none() {
-                self.actions[stop].because(Some("node availability"), true);
-            } else if self[rsc].is(RscFlags::RESTARTING | RscFlags::STOP_UNEXPECTED) {
-                self.actions[stop].because(Some("being multiply active"), true);
+            let stop = self.cluster.task_action(rsc, Task::Stop, Some(node), optional);
+            if self.cluster[rsc].assigned.is_none() {
+                self.cluster.actions[stop].because(Some("node availability"), true);
+            } else if self.cluster[rsc].is(RscFlags::RESTARTING | RscFlags::STOP_UNEXPECTED) {
+                self.cluster.actions[stop].because(Some("being multiply active"), true);
             }
-            if !self[rsc].is(RscFlags::MANAGED) {
-                self.actions[stop].flags.clear(ActionFlags::RUNNABLE);
+            if !self.cluster[rsc].is(RscFlags::MANAGED) {
+                self.cluster.actions[stop].flags.clear(ActionFlags::RUNNABLE);
             }
             if self.removes_after_stop(rsc) {
-                self.schedule_cleanup(rsc, node, optional);
+                schedule_cleanup(self.cluster, self.orderings, rsc, node, optional);
             }
-            if self[rsc].is(RscFlags::NEEDS_UNFENCING) {
-                let unfence = self.fence_op(node, Some("on"), true, None, false);
-                self.actions.order(stop, unfence, Relation::THEN_IMPLIES_FIRST);
+            if self.cluster[rsc].is(RscFlags::NEEDS_UNFENCING) {
+                let unfence = self.cluster.fence_op(node, Some("on"), true, None, false);
+                self.cluster.actions.order(stop, unfence, Relation::THEN_IMPLIES_FIRST);
                 if !optional {
-                    self.log_if_not_unfenced(rsc, node);
+                    log_if_not_unfenced(self.cluster, rsc, node);
                 }
             }
         }
     }
 
-    fn start(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
-        let start = self.task_action(rsc, Task::Start, node, true);
+    fn schedule_start(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
+        let start = self.cluster.task_action(rsc, Task::Start, node, true);
         if let Some(node) = node {
-            self.order_after_unfencing(rsc, node, start, Relation::FIRST_IMPLIES_THEN);
+            order_after_unfencing(self.cluster, rsc, node, start, Relation::FIRST_IMPLIES_THEN);
         }
-        if self.actions[start].is(ActionFlags::RUNNABLE) && !optional {
-            self.actions[start].flags.clear(ActionFlags::OPTIONAL);
+        if self.cluster.actions[start].is(ActionFlags::RUNNABLE) && !optional {
+            self.cluster.actions[start].flags.clear(ActionFlags::OPTIONAL);
         }
         if self.is_expected_on(rsc, node) {
-            self.actions[start].flags.set(ActionFlags::PSEUDO);
+            self.cluster.actions[start].flags.set(ActionFlags::PSEUDO);
         }
     }
 
-    fn promote(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
-        let of = |plan: &Self, task: &Task| {
-            node.map(|node| plan.actions_on(rsc, task, node)).unwrap_or_default()
+    /// Creates the promotion, or makes an existing one unrunnable if the start is.
+    fn schedule_promote(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
+        let of = |this: &Self, task: &Task| {
+            node.map(|node| this.cluster.actions_on(rsc, task, node)).unwrap_or_default()
         };
         let starts = of(self, &Task::Start);
-        if starts.iter().all(|start| self.actions[*start].is(ActionFlags::RUNNABLE)) {
-            let promote = self.task_action(rsc, Task::Promote, node, optional);
+        if starts.iter().all(|start| self.cluster.actions[*start].is(ActionFlags::RUNNABLE)) {
+            let promote = self.cluster.task_action(rsc, Task::Promote, node, optional);
             if self.is_expected_on(rsc, node) {
-                self.actions[promote].flags.set(ActionFlags::PSEUDO);
+                self.cluster.actions[promote].flags.set(ActionFlags::PSEUDO);
             }
         } else {
             for promote in of(self, &Task::Promote) {
-                self.actions[promote].flags.clear(ActionFlags::RUNNABLE);
+                self.cluster.actions[promote].flags.clear(ActionFlags::RUNNABLE);
             }
         }
     }
 
     /// [SCHED-48] After a migration, the source's history may be the only record of the target.
     pub(super) fn removes_after_stop(&self, rsc: RscIdx) -> bool {
-        self.options.remove_after_stop
-            && !(self.verdict.is_planned && self[rsc].is(RscFlags::MIGRATABLE))
+        self.cluster.options.remove_after_stop
+            && !(self.cluster.verdict.is_planned && self.cluster[rsc].is(RscFlags::MIGRATABLE))
     }
 
-    /// Forgets the history of a resource once it has been stopped.
-    pub(crate) fn schedule_cleanup(&mut self, rsc: RscIdx, node: NodeIdx, optional: bool) {
-        if self[rsc].is(RscFlags::FAILED) || self[node].unclean || !self[node].online {
-            return;
-        }
-        self.reports.log_notice("pcmk__schedule_cleanup", || {
-            format!("Scheduling clean-up of {} on {}", self[rsc].id, self[node].name)
-        });
-        let how = if optional { Relation::FIRST_IMPLIES_THEN } else { Relation::ORDERED };
-        self.task_action(rsc, Task::Delete, Some(node), optional);
-        self.order_own(rsc, Task::Stop, Task::Delete, how);
-        self.order_own(rsc, Task::Delete, Task::Start, how);
+    /// Whether a resource counts as promoted only because its promotion is pending.
+    pub(super) fn repeats_promotion(&self, rsc: RscIdx) -> bool {
+        self.cluster[rsc].pending_task == Some(Task::Promote) && !mutant::active("SCHED-15/remove")
     }
+}
+
+/// Deletes a resource's history on a node, between its stop and its start.
+pub(super) fn schedule_cleanup(
+    cluster: &mut Cluster,
+    orderings: &mut Orderings,
+    rsc: RscIdx,
+    node: NodeIdx,
+    optional: bool,
+) {
+    if cluster[rsc].is(RscFlags::FAILED) || cluster[node].unclean || !cluster[node].online {
+        return;
+    }
+    cluster.reports.log_notice("pcmk__schedule_cleanup", || {
+        format!("Scheduling clean-up of {} on {}", cluster[rsc].id, cluster[node].name)
+    });
+    let response = if optional { Relation::FIRST_IMPLIES_THEN } else { Relation::ORDERED };
+    cluster.task_action(rsc, Task::Delete, Some(node), optional);
+    let end = |task| Endpoint::of_task(rsc, task);
+    orderings.add(cluster, end(Task::Stop), end(Task::Delete), response);
+    orderings.add(cluster, end(Task::Delete), end(Task::Start), response);
 }

@@ -1,0 +1,154 @@
+//! Assigns a bundle: first its containers, then each replica's IP address and connection, and then
+//! the primitive inside.
+
+use pcmk_types::score::{INFINITY, add_scores};
+use sched_model::resource::Replica;
+use sched_model::sort::merge_sort;
+use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
+
+use super::Assigner;
+use super::primitive::force_stop;
+use crate::causes;
+use crate::common::nodes::preferred_nodes;
+use crate::common::resources::{instance_matches, instances_of, max_per_node, replicas};
+use crate::constraints::ColocationIdx;
+use crate::criteria::threshold_reached;
+
+impl Assigner<'_> {
+    pub(super) fn assign_bundle(
+        &mut self,
+        rsc: RscIdx,
+        prefer: Option<NodeIdx>,
+        stop_if_fail: bool,
+    ) -> Option<NodeIdx> {
+        self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
+        self.score_log.record_scores(self.cluster, rsc, "pcmk__bundle_assign");
+        let containers = instances_of(self.cluster, rsc);
+        let containers = merge_sort(&containers, &mut |a, b| self.compare_instances(a, b));
+        let max = i32::try_from(containers.len()).unwrap_or(i32::MAX);
+        let per_node = max_per_node(self.cluster, rsc);
+        self.assign_instances(rsc, &containers, max, per_node);
+        let replicas = replicas(self.cluster, rsc);
+        for replica in &replicas {
+            self.assign_replica(replica, prefer, stop_if_fail);
+        }
+        if let Some(inner) = self.cluster.bundled_resource(rsc) {
+            for (node, entry) in self.cluster[inner].allowed.iter_mut() {
+                let own = replicas.iter().any(|replica| replica.node == Some(node));
+                entry.score = if own { 0 } else { -INFINITY };
+            }
+            self.cluster.because(|cluster| causes::bundle(cluster, rsc));
+            self.cluster.settle(inner);
+            self.assign(inner, prefer, stop_if_fail);
+        }
+        self.cluster[rsc].flags.clear(RscFlags::ASSIGNING | RscFlags::UNASSIGNED);
+        None
+    }
+
+    /// Assigns the rest of a replica whose container has been assigned.
+    fn assign_replica(&mut self, replica: &Replica, prefer: Option<NodeIdx>, stop_if_fail: bool) {
+        if let Some(ip) = replica.ip {
+            self.assign(ip, prefer, stop_if_fail);
+        }
+        let host = self.cluster[replica.container].assigned_node();
+        if let Some(remote) = replica.remote {
+            if let Some(host) = host.filter(|host| self.cluster[*host].is_remote())
+                && let Some(connection) = self.cluster[host].connection
+            {
+                // A container on a remote node is reached from the host of that node's connection.
+                self.colocations.add_implicit(self.cluster, remote, connection, INFINITY, true);
+            }
+            self.assign(remote, prefer, stop_if_fail);
+        }
+        let Some(child) = replica.child else { return };
+        for node in self.cluster[child].allowed.nodes() {
+            let score = if replica.node != Some(node) {
+                -INFINITY
+            } else if threshold_reached(self.cluster, child, node).is_none() {
+                INFINITY
+            } else {
+                continue;
+            };
+            if let Some(entry) = self.cluster[child].allowed.get_mut(node) {
+                entry.score = score;
+            }
+        }
+        self.cluster.because(|cluster| causes::bundle(cluster, cluster.uber_parent(child)));
+        self.cluster.settle(child);
+        let Some(clone) = self.cluster[child].parent else { return };
+        self.cluster[clone].flags.set(RscFlags::ASSIGNING);
+        self.assign(child, replica.node, stop_if_fail);
+        self.cluster[clone].flags.clear(RscFlags::ASSIGNING);
+    }
+
+    /// The host of a bundle node, or the node itself if it is not a bundle node.
+    fn host_of(&self, node: NodeIdx) -> Option<NodeIdx> {
+        match self.cluster.guest_container(node).filter(|_| self.cluster.is_bundle_node(node)) {
+            Some(container) => self.cluster.location(container, Whence::Assigned),
+            None => Some(node),
+        }
+    }
+
+    /// The container of `bundle` on the dependent's node. If the dependent has none yet, its
+    /// allowed nodes are tried in order of preference.
+    fn compatible_container(&self, dependent: RscIdx, bundle: RscIdx) -> Option<RscIdx> {
+        let containers = instances_of(self.cluster, bundle);
+        let on = |node: NodeIdx| {
+            let mut containers = containers.iter().copied();
+            containers.find(|c| instance_matches(self.cluster, *c, node, Role::Unknown, false))
+        };
+        let own = self.cluster.location(dependent, Whence::Assigned);
+        if let Some(node) = own.and_then(|node| self.host_of(node)) {
+            return on(node);
+        }
+        let nodes = preferred_nodes(self.cluster, &self.cluster[dependent].allowed, None);
+        nodes.into_iter().filter_map(|node| self.host_of(node)).find_map(on)
+    }
+
+    /// Applies a colocation whose primary is a bundle. Returns the change of the dependent's
+    /// priority.
+    pub(super) fn colocate_with_bundle(
+        &mut self,
+        dependent: RscIdx,
+        bundle: RscIdx,
+        index: ColocationIdx,
+    ) -> i32 {
+        if self.cluster[bundle].is(RscFlags::UNASSIGNED) {
+            return 0;
+        }
+        let colocation = self.colocations[index].clone();
+        let mandatory = colocation.score >= INFINITY;
+        if self.cluster[colocation.dependent].kind() > Kind::Group {
+            if let Some(container) = self.compatible_container(dependent, bundle) {
+                return self.apply_colocation(dependent, container, index);
+            }
+            if mandatory {
+                self.because_of_colocation(index);
+                self.cluster.refuse(dependent);
+                force_stop(self.cluster, dependent);
+            }
+            return 0;
+        }
+        let replicas = replicas(self.cluster, bundle);
+        if !mandatory {
+            return replicas.iter().fold(0, |delta, replica| {
+                add_scores(delta, self.colocate_with_primary(dependent, replica.container, index))
+            });
+        }
+        let needs_promoted = colocation.primary_role >= Role::Promoted;
+        let hosts: Vec<(NodeIdx, i32)> = replicas
+            .iter()
+            .filter(|replica| !self.cluster.any_has(replica.container, RscFlags::BLOCKED))
+            .filter(|replica| {
+                !needs_promoted
+                    || replica.child.is_some_and(|c| self.cluster[c].next_role >= Role::Promoted)
+            })
+            .filter_map(|replica| self.cluster.location(replica.container, Whence::Assigned))
+            .map(|node| (node, 0))
+            .collect();
+        self.intersect_nodes(dependent, &hosts, false);
+        self.because_of_colocation(index);
+        self.cluster.settle(dependent);
+        0
+    }
+}

@@ -1,0 +1,149 @@
+//! Assigns a clone, and applies the colocations whose primary is a clone.
+
+use pcmk_types::boolean::is_true;
+use pcmk_types::score::{INFINITY, add_scores};
+use sansio::mutant;
+use sched_model::resource::Variant;
+use sched_model::sort::merge_sort;
+use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
+
+use super::Assigner;
+use super::colocation::same_attr_value;
+use super::primitive::force_stop;
+use crate::common::resources::max_per_node;
+use crate::constraints::{Colocation, ColocationIdx};
+
+impl Assigner<'_> {
+    /// Assigns the clone's primaries, then its instances, and then chooses the instances to
+    /// promote.
+    pub(super) fn assign_clone(
+        &mut self,
+        rsc: RscIdx,
+        prefer: Option<NodeIdx>,
+        stop_if_fail: bool,
+    ) -> Option<NodeIdx> {
+        if !self.cluster[rsc].is(RscFlags::UNASSIGNED) || self.cluster[rsc].is(RscFlags::ASSIGNING)
+        {
+            return None;
+        }
+        self.cluster[rsc].flags.set(RscFlags::ASSIGNING);
+        if self.cluster[rsc].is(RscFlags::PROMOTABLE) {
+            self.add_promotion_scores(rsc);
+        }
+        for index in self.this_with(rsc) {
+            self.assign(self.colocations[index].primary, prefer, stop_if_fail);
+        }
+        for index in self.with_this(rsc) {
+            self.add_dependent_scores(index, rsc);
+        }
+        self.score_log.record_scores(self.cluster, rsc, "pcmk__clone_assign");
+        let children = self.cluster[rsc].children.clone();
+        let children = merge_sort(&children, &mut |a, b| self.compare_instances(a, b));
+        self.cluster[rsc].children.clone_from(&children);
+        let (max, node_max) = match &self.cluster[rsc].variant {
+            Variant::Clone(clone) => (clone.max, clone.node_max),
+            _ => (0, 0),
+        };
+        self.assign_instances(rsc, &children, max, node_max);
+        if self.cluster[rsc].is(RscFlags::PROMOTABLE) {
+            self.set_instance_roles(rsc);
+        }
+        self.cluster[rsc].flags.clear(RscFlags::UNASSIGNED | RscFlags::ASSIGNING);
+        None
+    }
+
+    /// Whether instances of two resources can be paired. [SCHED-25] A mandatory anti-colocation
+    /// pairs none, because it concerns every instance.
+    fn can_interleave(&self, index: ColocationIdx) -> bool {
+        let colocation = &self.colocations[index];
+        let dependent = &self.cluster[colocation.dependent];
+        let is_paired_anyway = mutant::active("SCHED-25/remove")
+            || dependent.is(RscFlags::PROMOTABLE) && mutant::active("SCHED-25/weaken");
+        dependent.kind() > Kind::Group
+            && (colocation.score > -INFINITY || is_paired_anyway)
+            && is_true(dependent.meta("interleave"))
+            && max_per_node(self.cluster, colocation.dependent)
+                == max_per_node(self.cluster, colocation.primary)
+    }
+
+    /// [SCHED-36] An instance that is already assigned stays on its node, so a colocation of its
+    /// promoted role must forbid the promotion instead. Returns the change of its priority.
+    fn forbid_promotion_without(
+        &mut self,
+        dependent: RscIdx,
+        primaries: &[(NodeIdx, i32)],
+        colocation: &Colocation,
+    ) -> i32 {
+        let node = self.cluster.location(dependent, Whence::Assigned);
+        let value = |node| self.colocation_attr(node, &colocation.attribute, dependent);
+        let is_apart = node.is_some_and(|own| {
+            !primaries.iter().any(|(other, _)| same_attr_value(value(own), value(*other)))
+        });
+        let is_missed = mutant::active("SCHED-36/remove")
+            || mutant::active("SCHED-36/weaken") && self.cluster[dependent].role == Role::Promoted;
+        if colocation.dependent_role != Role::Promoted || !is_apart || is_missed {
+            return 0;
+        }
+        self.cluster[dependent].priority = -INFINITY;
+        -INFINITY
+    }
+
+    /// Applies a colocation whose primary is a clone. Returns the change of the dependent's
+    /// priority.
+    pub(super) fn colocate_with_clone(
+        &mut self,
+        dependent: RscIdx,
+        clone: RscIdx,
+        index: ColocationIdx,
+    ) -> i32 {
+        if self.cluster[clone].is(RscFlags::UNASSIGNED) {
+            return 0;
+        }
+        let colocation = self.colocations[index].clone();
+        if self.cluster[clone].is(RscFlags::PROMOTABLE) && colocation.primary_role != Role::Unknown
+        {
+            if self.cluster[dependent].is(RscFlags::UNASSIGNED) {
+                self.colocate_with_role(dependent, clone, index);
+                return 0;
+            }
+            if colocation.dependent_role == Role::Promoted {
+                return self.colocate_promotion_with_role(dependent, clone, index);
+            }
+        }
+        let mandatory = colocation.score >= INFINITY;
+        if self.can_interleave(index) {
+            if let Some(instance) = self.colocation_partner(dependent, clone) {
+                return self.apply_colocation(dependent, instance, index);
+            }
+            if mandatory {
+                self.cluster.reports.log_notice("pcmk__clone_apply_coloc_score", || {
+                    let (id, clone) = (&self.cluster[dependent].id, &self.cluster[clone].id);
+                    format!(
+                        "{id} cannot run because it cannot interleave with any instance of {clone}"
+                    )
+                });
+                self.because_of_colocation(index);
+                self.cluster.refuse(dependent);
+                force_stop(self.cluster, dependent);
+            }
+            return 0;
+        }
+        if mandatory {
+            let nodes: Vec<(NodeIdx, i32)> = self.cluster[clone]
+                .children
+                .iter()
+                .filter(|instance| !self.cluster.any_has(**instance, RscFlags::BLOCKED))
+                .filter_map(|instance| self.cluster.location(*instance, Whence::Assigned))
+                .map(|node| (node, 0))
+                .collect();
+            self.intersect_nodes(dependent, &nodes, false);
+            self.because_of_colocation(index);
+            self.cluster.settle(dependent);
+            return self.forbid_promotion_without(dependent, &nodes, &colocation);
+        }
+        let instances = self.cluster[clone].children.clone();
+        instances.into_iter().fold(0, |delta, instance| {
+            add_scores(delta, self.colocate_with_primary(dependent, instance, index))
+        })
+    }
+}

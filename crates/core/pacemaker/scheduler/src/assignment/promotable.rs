@@ -1,0 +1,469 @@
+//! Chooses the instances of a promotable clone to promote, once they have been assigned.
+//!
+//! An instance's `priority` starts as its promotion score, and role constraints change it. Its
+//! `sort_index` then adds the clone's score on that node, and the best instances are promoted.
+
+use std::cmp::Ordering;
+
+use pcmk_types::key::clone_strip;
+use pcmk_types::score::{INFINITY, add_scores};
+use sched_model::resource::Variant;
+use sched_model::role::NoQuorum;
+use sched_model::sort::merge_sort;
+use sched_model::{NodeIdx, Role, RscFlags, RscIdx, Whence};
+
+use super::Assigner;
+use super::colocation::same_attr_value;
+use crate::causes;
+use crate::common::nodes::parse_score_or_zero;
+use crate::common::resources::{compatible_instance, node_in_role};
+use crate::constraints::tickets::ticket_cause;
+use crate::constraints::{Colocation, ColocationIdx};
+
+#[derive(Debug, Clone, Copy, Default)]
+struct PromotionScore {
+    score: i32,
+    /// A node attribute provides the score, which is not just the default of 0.
+    is_set: bool,
+}
+
+impl Assigner<'_> {
+    /// The instance of the primitive `name` that is active on a node.
+    fn active_anonymous(&self, clone: RscIdx, name: &str, node: NodeIdx) -> Option<RscIdx> {
+        self.cluster[clone].children.iter().find_map(|child| self.active_inside(*child, name, node))
+    }
+
+    fn active_inside(&self, rsc: RscIdx, name: &str, node: NodeIdx) -> Option<RscIdx> {
+        let resource = &self.cluster[rsc];
+        let named = &*resource.id == name || &*resource.def.id == name;
+        if named && resource.running_on.contains(&node) {
+            return Some(rsc);
+        }
+        resource.children.iter().find_map(|child| self.active_inside(*child, name, node))
+    }
+
+    fn anonymous_known_on(&self, clone: RscIdx, name: &str, node: NodeIdx) -> bool {
+        self.cluster[clone].children.iter().any(|child| {
+            let inside = self.cluster.in_instance(*child, name);
+            inside.is_some_and(|rsc| self.cluster[rsc].known_on.contains(node))
+        })
+    }
+
+    /// Whether a node's promotion score counts for this instance: it must be allowed there, and be
+    /// active or probed there, unless it has not been probed anywhere yet.
+    fn promotion_applies(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let resource = &self.cluster[rsc];
+        let allowed = || resource.allowed.get(node).is_some_and(|entry| entry.score >= 0);
+        if !resource.is(RscFlags::UNIQUE) {
+            let name = clone_strip(&resource.id);
+            let clone = self.cluster.uber_parent(rsc);
+            let active = self.active_anonymous(clone, name, node);
+            if active == Some(rsc)
+                || (active.is_none() && self.anonymous_known_on(clone, name, node))
+            {
+                return allowed();
+            }
+        }
+        let unknown = resource.running_on.is_empty() && resource.known_on.is_empty();
+        let known = resource.known_on.contains(node) || resource.running_on.contains(&node);
+        (unknown || known) && allowed()
+    }
+
+    /// Reads the node attribute in which the agent stores its promotion score.
+    fn promotion_attr(&self, rsc: RscIdx, node: NodeIdx, name: &str) -> Option<&str> {
+        let resource = &self.cluster[rsc];
+        let target = resource.meta("container-attribute-target");
+        let assigned = !resource.is(RscFlags::UNASSIGNED);
+        self.cluster.node_attr(node, &format!("master-{name}"), target, assigned)
+    }
+
+    /// An instance's promotion score on a node. That of a group is the sum of its members' scores.
+    fn promotion_score(&self, rsc: RscIdx, node: NodeIdx) -> PromotionScore {
+        let resource = &self.cluster[rsc];
+        if !resource.children.is_empty() {
+            let mut sum = PromotionScore::default();
+            for child in &resource.children {
+                let one = self.promotion_score(*child, node);
+                sum.score = sum.score.saturating_add(one.score);
+                sum.is_set |= one.is_set;
+            }
+            return sum;
+        }
+        if !self.promotion_applies(rsc, node) {
+            return PromotionScore::default();
+        }
+        let name = resource.history_name.as_deref().unwrap_or(&resource.id);
+        let mut value = self.promotion_attr(rsc, node, name);
+        if value.is_none() && !resource.is(RscFlags::UNIQUE) {
+            let base = clone_strip(&resource.id);
+            if base != &*resource.id {
+                value = self.promotion_attr(rsc, node, base);
+            }
+        }
+        value.map_or_else(PromotionScore::default, |value| PromotionScore {
+            score: parse_score_or_zero(self.cluster, value),
+            is_set: true,
+        })
+    }
+
+    /// Adds positive promotion scores to the instances' node scores, once per clone.
+    pub(super) fn add_promotion_scores(&mut self, clone: RscIdx) {
+        match &mut self.cluster[clone].variant {
+            Variant::Clone(data) if !data.promotion_added => data.promotion_added = true,
+            _ => return,
+        }
+        for child in self.cluster[clone].children.clone() {
+            for node in self.cluster[child].allowed.nodes() {
+                if !self.cluster.is_available(node) {
+                    continue;
+                }
+                let score = self.promotion_score(child, node).score;
+                let resource = &mut self.cluster[child];
+                if score > 0
+                    && let Some(entry) = resource.allowed.get_mut(node)
+                {
+                    entry.score = add_scores(entry.score, score);
+                    self.cluster.because(|cluster| causes::promotion(cluster, child));
+                    self.cluster.entered(child, node, score);
+                }
+                let resource = &mut self.cluster[child];
+                resource.priority = resource.priority.max(score);
+            }
+        }
+    }
+
+    /// Decides which instances are promoted.
+    pub(super) fn set_instance_roles(&mut self, clone: RscIdx) {
+        for (_, entry) in self.cluster[clone].allowed.iter_mut() {
+            entry.count = 0;
+        }
+        for instance in self.cluster[clone].children.clone() {
+            self.set_instance_priority(instance, clone);
+        }
+        self.sort_promotable(clone);
+        self.assign_promotion_prerequisites(clone);
+        let mut promoted = 0;
+        for instance in self.promotion_candidates(clone) {
+            self.set_instance_role(instance, &mut promoted);
+        }
+        self.cluster.reports.info("pcmk__set_instance_roles", || {
+            let max = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);
+            format!("{}: Promoted {promoted} instances of a possible {max}", self.cluster[clone].id)
+        });
+    }
+
+    /// Computes an instance's promotion priority from its score, locations and colocations.
+    fn set_instance_priority(&mut self, instance: RscIdx, clone: RscIdx) {
+        if self.cluster.state(instance, true) == Role::Started {
+            self.mark_unpromoted(instance);
+        }
+        let Some(chosen) = self.cluster.location(instance, Whence::Assigned) else { return };
+        let next_role = self.cluster.state(instance, false);
+        match next_role {
+            Role::Started | Role::Unknown => {
+                let promotion = self.promotion_score(instance, chosen);
+                self.cluster[instance].priority =
+                    if promotion.is_set { promotion.score } else { -1 };
+            }
+            Role::Unpromoted | Role::Stopped => self.cluster[instance].priority = -INFINITY,
+            Role::Promoted => {}
+        }
+        for owner in [instance, clone] {
+            self.apply_promoted_locations(instance, owner, chosen);
+        }
+        for index in self.this_with(instance) {
+            let primary = self.colocations[index].primary;
+            self.apply_colocation(instance, primary, index);
+            self.because_of_colocation(index);
+            self.cluster.settle_tree(instance);
+        }
+        let resource = &mut self.cluster[instance];
+        resource.sort_index = resource.priority;
+        if next_role == Role::Promoted {
+            resource.sort_index = INFINITY;
+        }
+    }
+
+    /// In a promotable clone, the current role `Started` means `Unpromoted`.
+    fn mark_unpromoted(&mut self, rsc: RscIdx) {
+        if self.cluster[rsc].role == Role::Started {
+            self.cluster[rsc].role = Role::Unpromoted;
+        }
+        for child in self.cluster[rsc].children.clone() {
+            self.mark_unpromoted(child);
+        }
+    }
+
+    /// Adds the scores that the promoted-role locations of `owner` give to the instance's node.
+    fn apply_promoted_locations(&mut self, instance: RscIdx, owner: RscIdx, chosen: NodeIdx) {
+        for &location in self.locations.of(owner).iter().rev() {
+            let location = &self.locations[location];
+            if location.role != Role::Promoted {
+                continue;
+            }
+            // Upstream builds a rule's node list in reverse, so the last entry wins.
+            let here = location.nodes.iter().rev().find(|(node, _)| *node == chosen);
+            if let Some((_, score)) = here.copied() {
+                self.cluster[instance].priority =
+                    add_scores(self.cluster[instance].priority, score);
+            }
+        }
+    }
+
+    /// Sorts the instances by their suitability for promotion, which includes the preferences of
+    /// the dependents of the promoted role. It does so once per clone.
+    fn sort_promotable(&mut self, clone: RscIdx) {
+        match &mut self.cluster[clone].variant {
+            Variant::Clone(data) if !data.promotion_constrained => {
+                data.promotion_constrained = true;
+            }
+            _ => return,
+        }
+        self.cluster[clone].flags.set(RscFlags::UPDATING_NODES);
+        for child in self.cluster[clone].children.clone() {
+            let index = self.cluster[child].sort_index;
+            let chosen = self.cluster.location(child, Whence::Assigned);
+            if index >= 0
+                && let Some(chosen) = chosen
+                && let Some(entry) = self.cluster[clone].allowed.get_mut(chosen)
+            {
+                entry.score = add_scores(index, entry.score);
+                self.cluster.because(|cluster| causes::promotion(cluster, child));
+                self.cluster.entered(clone, chosen, index);
+            }
+        }
+        for index in self.with_this(clone) {
+            let Colocation { dependent, primary_role, .. } = self.colocations[index];
+            if primary_role == Role::Promoted && self.has_influence(index, None) {
+                let table = self.cluster[clone].allowed.clone();
+                let table = self.add_scores_to_table(table, clone, dependent, index, true, true);
+                self.cluster[clone].allowed = table;
+                self.because_of_colocation(index);
+                self.cluster.settle(clone);
+            }
+        }
+        self.require_promotion_tickets(clone);
+        for child in self.cluster[clone].children.clone() {
+            self.set_sort_index(child, clone);
+        }
+        let children = self.cluster[clone].children.clone();
+        let sorted = merge_sort(&children, &mut |a, b| self.compare_promotable(a, b));
+        self.cluster[clone].children = sorted;
+        self.cluster[clone].flags.clear(RscFlags::UPDATING_NODES);
+    }
+
+    fn set_sort_index(&mut self, child: RscIdx, clone: RscIdx) {
+        let chosen = self.cluster.location(child, Whence::Assigned);
+        let resource = &self.cluster[child];
+        let index = if !resource.is(RscFlags::MANAGED) && resource.next_role == Role::Promoted {
+            INFINITY
+        } else {
+            match chosen {
+                None => -INFINITY,
+                Some(_) if resource.sort_index < 0 => resource.sort_index,
+                Some(chosen) => {
+                    let entry = self.cluster[clone].allowed.get(chosen);
+                    entry.map_or(resource.sort_index, |entry| entry.score)
+                }
+            }
+        };
+        self.cluster[child].sort_index = index;
+    }
+
+    fn compare_promotable(&mut self, one: RscIdx, two: RscIdx) -> Ordering {
+        let by_index = self.cluster[two].sort_index.cmp(&self.cluster[one].sort_index);
+        by_index
+            .then_with(|| self.cluster.state(two, true).cmp(&self.cluster.state(one, true)))
+            .then_with(|| self.compare_instances(one, two))
+    }
+
+    /// Promotes an instance if it qualifies and `promoted-max` allows it. Otherwise its next role
+    /// is unpromoted or stopped.
+    fn set_instance_role(&mut self, instance: RscIdx, promoted: &mut i32) {
+        let clone = self.cluster.uber_parent(instance);
+        self.score_log.record_promotion_score(self.cluster, instance);
+        let max = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);
+        let more = *promoted < max || !self.cluster[clone].is(RscFlags::MANAGED);
+        let chosen = match self.cluster[instance].sort_index < 0 || !more {
+            true => None,
+            false => self.promotion_node(instance),
+        };
+        let frozen = self.cluster[instance].role < Role::Promoted
+            && !self.cluster.quorate
+            && self.cluster.options.no_quorum == NoQuorum::Freeze;
+        if frozen && chosen.is_some() {
+            self.cluster.reports.log_notice("set_instance_role", || {
+                format!(
+                    "Clone instance {} cannot be promoted without quorum",
+                    self.cluster[instance].id
+                )
+            });
+        }
+        match chosen.filter(|_| !frozen) {
+            None => self.set_next_unpromoted(instance),
+            Some(chosen) => {
+                if let Some(entry) = self.cluster[clone].allowed.get_mut(chosen) {
+                    entry.count += 1;
+                }
+                self.cluster.reports.info("set_instance_role", || {
+                    let (id, role) =
+                        (&self.cluster[instance].id, self.cluster[instance].role.text());
+                    format!("Choosing {id} ({role}) on {} for promotion", self.cluster[chosen].name)
+                });
+                self.set_next_promoted(instance);
+                *promoted += 1;
+            }
+        }
+    }
+
+    /// The node of an instance, if the instance can be promoted there.
+    fn promotion_node(&self, rsc: RscIdx) -> Option<NodeIdx> {
+        let resource = &self.cluster[rsc];
+        if resource.children.iter().any(|child| self.promotion_node(*child).is_none()) {
+            return None;
+        }
+        let node = self.cluster.location(rsc, Whence::Assigned)?;
+        let managed = resource.is(RscFlags::MANAGED);
+        if managed {
+            let host_assigned = self.cluster.guest_container(node).is_none_or(|container| {
+                self.cluster.location(container, Whence::Assigned).is_some()
+            });
+            if resource.priority < 0 || !self.cluster.is_available(node) || !host_assigned {
+                return None;
+            }
+        } else if self.cluster.state(rsc, true) != Role::Promoted {
+            return None;
+        }
+        let clone = self.cluster.uber_parent(rsc);
+        let entry = self.cluster[clone].allowed.get(node)?;
+        let per_node = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_node_max);
+        (entry.count < per_node || !managed).then_some(node)
+    }
+
+    fn set_next_unpromoted(&mut self, rsc: RscIdx) {
+        let stopped = self.cluster.locations(rsc, Whence::Assigned).is_empty();
+        self.cluster[rsc].next_role = if stopped { Role::Stopped } else { Role::Unpromoted };
+        for child in self.cluster[rsc].children.clone() {
+            self.set_next_unpromoted(child);
+        }
+    }
+
+    fn set_next_promoted(&mut self, rsc: RscIdx) {
+        if self.cluster[rsc].next_role == Role::Unknown {
+            self.cluster[rsc].next_role = Role::Promoted;
+        }
+        for child in self.cluster[rsc].children.clone() {
+            self.set_next_promoted(child);
+        }
+    }
+
+    /// Applies a colocation with one role of a clone to the scores of an unassigned dependent.
+    pub(super) fn colocate_with_role(
+        &mut self,
+        dependent: RscIdx,
+        clone: RscIdx,
+        index: ColocationIdx,
+    ) {
+        let Colocation { score, attribute, dependent_role, primary_role, .. } =
+            self.colocations[index].clone();
+        let mut affected = Vec::new();
+        for instance in self.cluster[clone].children.clone() {
+            let Some(node) = self.cluster.location(instance, Whence::Assigned) else { continue };
+            if self.cluster.state(instance, false) != primary_role {
+                continue;
+            }
+            if score < INFINITY {
+                let value = self.colocation_attr(node, &attribute, clone).map(str::to_owned);
+                let mut allowed = self.cluster[dependent].allowed.clone();
+                for (other, entry) in allowed.iter_mut() {
+                    let own = self.colocation_attr(other, &attribute, dependent);
+                    let same = match (&value, own) {
+                        (None, None) => true,
+                        (Some(value), Some(own)) => value.eq_ignore_ascii_case(own),
+                        _ => false,
+                    };
+                    if same {
+                        entry.score = add_scores(entry.score, score);
+                    }
+                }
+                self.cluster[dependent].allowed = allowed;
+                self.because_of_colocation(index);
+                self.cluster.settle(dependent);
+            }
+            let node_score = self.assigned_score(instance);
+            affected.insert(0, (node, node_score));
+        }
+        if score >= INFINITY && (dependent_role != Role::Promoted || primary_role != Role::Promoted)
+        {
+            self.intersect_nodes(dependent, &affected, true);
+            self.because_of_colocation(index);
+            self.cluster.settle(dependent);
+        }
+    }
+
+    /// The score with which an instance, or its first member, was assigned.
+    fn assigned_score(&self, rsc: RscIdx) -> i32 {
+        let resource = &self.cluster[rsc];
+        if let Some(first) = resource.children.first() {
+            return self.assigned_score(*first);
+        }
+        resource.assigned.map_or(0, |(_, score)| score)
+    }
+
+    /// Applies a colocation with one role of a clone to an assigned instance's promotion priority.
+    /// Returns the change.
+    pub(super) fn colocate_promotion_with_role(
+        &mut self,
+        dependent: RscIdx,
+        clone: RscIdx,
+        index: ColocationIdx,
+    ) -> i32 {
+        let score = self.colocations[index].score;
+        if self.has_colocated_instance(dependent, clone, index) {
+            self.cluster[dependent].priority = add_scores(self.cluster[dependent].priority, score);
+            return score;
+        }
+        if score >= INFINITY {
+            self.cluster[dependent].priority = -INFINITY;
+            return -INFINITY;
+        }
+        0
+    }
+
+    /// Whether the clone has an instance in the colocation's primary role on the dependent's
+    /// node, or on a node with the same value of the colocation's node attribute [PROMOTE-1].
+    fn has_colocated_instance(
+        &self,
+        dependent: RscIdx,
+        clone: RscIdx,
+        index: ColocationIdx,
+    ) -> bool {
+        let colocation = &self.colocations[index];
+        let role = colocation.primary_role;
+        if colocation.is_by_node() {
+            return compatible_instance(self.cluster, dependent, clone, role, false).is_some();
+        }
+        let candidates = match self.cluster.location(dependent, Whence::Assigned) {
+            Some(node) => vec![node],
+            None => self.cluster[dependent].allowed.nodes(),
+        };
+        self.cluster[clone].children.iter().any(|instance| {
+            let value = |node| self.colocation_attr(node, &colocation.attribute, *instance);
+            node_in_role(self.cluster, *instance, role, false).is_some_and(|own| {
+                candidates.iter().any(|node| same_attr_value(value(own), value(*node)))
+            })
+        })
+    }
+
+    /// Bans the clone, and so prevents all promotions, if its promoted role lacks a ticket.
+    fn require_promotion_tickets(&mut self, clone: RscIdx) {
+        let needs = self.tickets.of(clone);
+        for need in needs.iter().filter(|need| need.role == Role::Promoted) {
+            let ticket = self.cluster.tickets.get(&need.ticket);
+            if ticket.is_none_or(|ticket| !ticket.granted || ticket.standby) {
+                self.cluster.because(|cluster| ticket_cause(cluster, need));
+                self.cluster.add_score_everywhere(clone, -INFINITY);
+            }
+        }
+    }
+}

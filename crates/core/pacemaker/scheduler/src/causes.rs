@@ -1,0 +1,342 @@
+//! The causes of score changes and refusals: their wording, origins and remedies.
+
+use cib_status::Hold;
+use pcmk_types::boolean::is_true;
+use pcmk_types::score::{INFINITY, parse_score};
+use sched_model::node::Capacity;
+use sched_model::reasons::Cause;
+use sched_model::role::{Discovery, MultiplyActive};
+use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
+
+use crate::common::resources::{lineage, parent_entry};
+use crate::constraints::{ColocationIdx, Colocations, Location, Locations};
+
+pub(crate) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cause {
+    Cause::new("stickiness", format!("resource-stickiness={stickiness}")).of(cluster, rsc)
+}
+
+/// The cause of a ban because of the fail count on a node.
+pub(crate) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
+    let threshold = cluster[rsc].migration_threshold;
+    let name = &cluster[node].name;
+    let known = cluster.last_failure_cause(rsc, node);
+    let count = cluster.possessive(rsc, "fail count");
+    let start_failures = format!("fail-count-{}#start_0", cluster[rsc].def.id);
+    let is_fatal = cluster.own_attr(node, &start_failures).and_then(parse_score) == Some(INFINITY);
+    let text = match known {
+        // Without a threshold, one failed start or stop has banned it: that is the cause.
+        Some(failure) if threshold >= INFINITY => failure.text.clone(),
+        Some(failure) if is_fatal => format!("{} (start-failure-is-fatal)", failure.text),
+        None if threshold >= INFINITY => format!("{count} on {name} is INFINITY"),
+        _ => format!("{count} on {name} reached migration-threshold={threshold}"),
+    };
+    let cause = Cause::new("failures", text).of(cluster, rsc).after(known);
+    if known.is_some() {
+        return cause;
+    }
+    let cleanup = cluster.cleanup_command(rsc);
+    let cause = cause.with_remedy(format!("To clear the fail count, run {cleanup}."));
+    let of = cluster[rsc].history_name.as_deref().unwrap_or(&cluster[rsc].id);
+    match cluster.last_entry(name, of) {
+        Some(entry) => cause.done(name, &entry),
+        None => cause,
+    }
+}
+
+pub(crate) fn shutdown_lock(cluster: &Cluster, rsc: RscIdx, lock: NodeIdx) -> Cause {
+    let (id, name) = (&cluster[rsc].def.id, &cluster[lock].name);
+    let text = format!("it is locked to {name} until that node rejoins (shutdown-lock)");
+    let remedy = format!("To release the lock, run `crm_resource --refresh -r {id} -N {name}`.");
+    Cause::new("shutdown-lock", text).of(cluster, rsc).at(cluster, lock).with_remedy(remedy)
+}
+
+/// The cause that ties each instance of a bundle's primitive to the node of its replica.
+pub(crate) fn bundle(cluster: &Cluster, bundle: RscIdx) -> Cause {
+    let text = format!("each replica of bundle {} runs its own instance", cluster[bundle].id);
+    Cause::new("bundle", text).of(cluster, bundle)
+}
+
+/// The cause that stops the instances beyond `clone-max` or `replicas`.
+pub(crate) fn instance_limit(cluster: &Cluster, collective: RscIdx) -> Cause {
+    let text = format!("{} already has all its instances", cluster[collective].id);
+    Cause::new("instances", text).of(cluster, collective)
+}
+
+/// A node has less free capacity than `needed`.
+pub(crate) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, needed: &Capacity) -> Cause {
+    let amounts: Vec<String> = needed.iter().map(|(name, n)| format!("{name}={n}")).collect();
+    let is_alone = *needed == cluster[rsc].utilization;
+    let subject = if is_alone { "it needs" } else { "it and its colocated resources need" };
+    let text = format!("{subject} more capacity ({}) than is left", amounts.join(", "));
+    let remedy = "Raise the capacity of a node, or lower the utilization of its resources.";
+    let cause = Cause::new("capacity", text).of(cluster, rsc).at(cluster, node);
+    Cause { takes_nodes: true, ..cause.with_remedy(remedy) }
+}
+
+pub(crate) fn promotion(cluster: &Cluster, instance: RscIdx) -> Cause {
+    let text = format!("the promotion score of {}", cluster[instance].id);
+    Cause::new("promotion", text).of(cluster, instance)
+}
+
+/// Why a resource's next role is `Stopped`.
+pub(crate) fn stopped(cluster: &Cluster, rsc: RscIdx) -> Cause {
+    if let Some(cause) = target_role(cluster, rsc, Role::Stopped) {
+        return cause;
+    }
+    let mut cause = Cause::new("role", "it must be stopped").of(cluster, rsc);
+    for node in &cluster.node_order {
+        if let Some(failure) = cluster.last_failure_cause(rsc, *node) {
+            cause.text = "it must stay stopped after a failure".to_owned();
+            cause = cause.after(Some(failure));
+        }
+    }
+    Cause { is_derived: true, ..cause }
+}
+
+/// The cause for a resource whose `target-role` is `role`, if it is.
+pub(crate) fn target_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Option<Cause> {
+    let holder = meta_owner(cluster, rsc, "target-role", |word| Role::parse(Some(word)) == role)?;
+    let (id, word) = (&cluster[holder].def.id, role.text());
+    let text = if holder == rsc {
+        format!("its target-role is {word}")
+    } else {
+        format!("the target-role of {id} is {word}")
+    };
+    let goal = if role == Role::Stopped { "start it" } else { "allow promotion" };
+    let remedy = set_meta_remedy(goal, id, "target-role", "Started");
+    Some(Cause::new("role", text).of(cluster, rsc).with_remedy(remedy))
+}
+
+/// The outermost resource from which `rsc` inherits a matching meta-attribute, or `rsc` itself.
+/// That is the resource to change.
+fn meta_owner(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    name: &str,
+    matches: impl Fn(&str) -> bool,
+) -> Option<RscIdx> {
+    lineage(cluster, rsc).take_while(|rsc| cluster[*rsc].meta(name).is_some_and(&matches)).last()
+}
+
+fn set_meta_remedy(goal: &str, id: &str, name: &str, value: &str) -> String {
+    format!("To {goal}, run `crm_resource -r {id} --meta -p {name} -v {value}`.")
+}
+
+pub(crate) fn stop_all(cluster: &Cluster) -> Cause {
+    let remedy = "To start resources, run `crm_attribute --name stop-all-resources --delete`.";
+    option(cluster, "stop-all-resources").with_remedy(remedy)
+}
+
+pub(crate) fn no_quorum() -> Cause {
+    Cause::new("option", "this partition has no quorum")
+        .with_remedy("Start or reconnect the missing nodes; `corosync-quorumtool` shows the votes.")
+}
+
+/// Why the cluster does not manage a resource.
+pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
+    let cause = |text: &str| Cause::new("unmanaged", text).of(cluster, rsc);
+    let resource = &cluster[rsc];
+    if cluster.options.fencing && !cluster.options.have_fencing {
+        return cause("fencing is enabled (stonith-enabled), but no fence device is configured")
+            .after(Some(&option(cluster, "stonith-enabled")))
+            .with_remedy("Configure a fence device.");
+    }
+    if cluster.options.maintenance {
+        return cause("the cluster is in maintenance mode")
+            .after(Some(&option(cluster, "maintenance-mode")))
+            .with_remedy("To end it, run `crm_attribute --name maintenance-mode --delete`.");
+    }
+    if resource.is(RscFlags::BLOCKED) {
+        return blocked(cluster, rsc);
+    }
+    if let Some(node) = resource.running_on.iter().find(|node| cluster[**node].maintenance) {
+        return unavailable(cluster, *node);
+    }
+    if resource.is(RscFlags::REMOVED) && !cluster.options.stop_removed {
+        return cause("it is not in the configuration, and stop-orphan-resources is false");
+    }
+    for (name, value) in [("maintenance", true), ("is-managed", false)] {
+        if let Some(holder) = meta_owner(cluster, rsc, name, |word| is_true(word) == value) {
+            let id: &str = &cluster[holder].def.id;
+            let subject = if holder == rsc { "it" } else { id };
+            let remedy = set_meta_remedy("manage it again", id, name, &(!value).to_string());
+            return cause(&format!("{subject} is unmanaged ({name}={value})")).with_remedy(remedy);
+        }
+    }
+    cause("it is unmanaged")
+}
+
+/// Why a resource is blocked until the administrator intervenes.
+fn blocked(cluster: &Cluster, rsc: RscIdx) -> Cause {
+    let resource = &cluster[rsc];
+    let mut nodes = resource.running_on.iter().chain(&cluster.node_order);
+    let failure = nodes.find_map(|node| cluster.last_failure_cause(rsc, *node));
+    let is_multiple =
+        resource.running_on.len() > 1 && resource.multiply_active == MultiplyActive::Block;
+    let (id, cleanup) = (&resource.def.id, cluster.cleanup_command(rsc));
+    let (text, remedy) = match failure {
+        _ if is_multiple => (
+            "it is active on more than one node (multiple-active=block)",
+            format!("Stop it on all nodes but one, then run `crm_resource --refresh -r {id}`."),
+        ),
+        Some(failure) => {
+            (failure.text.as_str(), format!("Make sure that it is stopped, then run {cleanup}."))
+        }
+        None => (
+            "it lost a ticket (loss-policy=freeze), or a related resource is multiply active",
+            "Check the tickets and resources with `crm_mon -1 --tickets`.".to_owned(),
+        ),
+    };
+    Cause::new("unmanaged", text).of(cluster, rsc).after(failure).with_remedy(remedy)
+}
+
+/// Why nothing can run on a node.
+pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
+    let of = &cluster[node];
+    let name = &of.name;
+    let run = |command: String| Some(format!("To use {name} again, run `{command}`."));
+    let (state, remedy) = if of.unclean && cluster.can_fence(node) {
+        ("unclean and will be fenced", None)
+    } else if of.unclean {
+        let fix = if cluster.quorate { "Configure fencing" } else { "Restore quorum" };
+        let confirm = format!("power {name} off and then run `stonith_admin --confirm {name}`");
+        ("unclean and cannot be fenced", Some(format!("{fix}, or {confirm}.")))
+    } else if of.pending {
+        let state = if of.expected_up {
+            "still joining the cluster"
+        } else {
+            "not running Pacemaker, or is still joining"
+        };
+        (state, Some(format!("Make sure that Pacemaker runs on {name}.")))
+    } else if of.maintenance {
+        ("in maintenance", run(format!("crm_attribute -N {name} --name maintenance --delete")))
+    } else if of.standby_onfail {
+        ("in standby after a failure", run(format!("crm_resource --cleanup -N {name}")))
+    } else if of.standby {
+        ("in standby", run(format!("crm_standby -N {name} --delete")))
+    } else if of.online {
+        ("shutting down", None)
+    } else {
+        ("offline", Some(format!("To use {name}, bring it online.")))
+    };
+    let cause = Cause::new("node", format!("{name} is {state}")).at(cluster, node);
+    let ledger = cluster.reasons.iter().filter(|_| of.standby_onfail);
+    let failures = ledger.flat_map(|ledger| ledger.failures_on(node));
+    let cause = failures.fold(cause, |cause, (_, failure)| cause.after(Some(failure)));
+    Cause { remedy, is_derived: true, ..cause }
+}
+
+/// A cause that cites a cluster option and its value.
+pub(crate) fn option(cluster: &Cluster, name: &str) -> Cause {
+    let root = cluster.document.root();
+    let mut all = root.descendants();
+    let pair = all.find(|pair| pair.is("nvpair") && pair.attr("name") == Some(name));
+    let value = pair.and_then(|pair| pair.attr("value")).unwrap_or("not set");
+    let cause = Cause::new("option", format!("{name} is {value}"));
+    match pair.and_then(|pair| pair.attr("id")) {
+        Some(id) => cause.from(id),
+        None => cause,
+    }
+}
+
+pub(crate) fn colocation_cause(
+    cluster: &Cluster,
+    colocations: &Colocations,
+    index: ColocationIdx,
+) -> Cause {
+    let colocation = &colocations[index];
+    let (dependent, primary) = (&cluster[colocation.dependent], &cluster[colocation.primary]);
+    let relation = if colocation.score < 0 { "away from" } else { "with" };
+    let pair = format!("{} {relation} {}", dependent.id, primary.id);
+    let id = colocation.source.and_then(|source| cluster.document.node(source).attr("id"));
+    let cause = match id {
+        Some(id) => {
+            Cause::new("colocation", format!("colocation constraint {id} ({pair})")).from(id)
+        }
+        None => {
+            let parent = dependent.parent.filter(|parent| primary.parent == Some(*parent));
+            let text = match parent.filter(|parent| cluster[*parent].as_group().is_some()) {
+                Some(group) => format!("group {} ({pair})", cluster[group].def.id),
+                None => format!("the implicit colocation of {pair}"),
+            };
+            let cause = Cause::new("together", text);
+            cause.of(cluster, colocation.dependent).of(cluster, colocation.primary)
+        }
+    };
+    Cause { colocation: Some(index), ..cause }
+}
+
+/// The cause that cites a location constraint, a rule in it, or node health.
+pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
+    let Some(source) = location.source else {
+        let mut cause = Cause::new("health", "node health")
+            .with_remedy("Check the #health attributes with `crm_mon -1 -A`.");
+        for (node, _) in &location.nodes {
+            cause = cause.at(cluster, *node);
+        }
+        return cause;
+    };
+    let source = cluster.document.node(source);
+    let id = source.attr("id").unwrap_or_default();
+    // A rule on a node attribute, such as ping's, usually reacts to a fault as intended.
+    let expressions = source.descendants().filter(|element| element.is("expression"));
+    let mut attributes = expressions.filter_map(|expression| expression.attr("attribute"));
+    let attribute = attributes.find(|name| !name.starts_with('#'));
+    let remedy = |constraint: &str| {
+        if constraint.starts_with("cli-ban-") || constraint.starts_with("cli-prefer-") {
+            let rsc = &cluster[location.rsc].def.id;
+            format!("To undo the move or ban, run `crm_resource --clear -r {rsc}`.")
+        } else if let Some(name) = attribute {
+            format!("Check the node attribute {name} with `crm_mon -1 -A`, or change the rule.")
+        } else {
+            "To lift the restriction, change or remove the location constraint.".to_owned()
+        }
+    };
+    if !source.is("rule") {
+        let cause = Cause::new("location", format!("location constraint {id}"));
+        return cause.from(id).with_remedy(remedy(id));
+    }
+    let constraint = source.parent().filter(|parent| parent.is("rsc_location"));
+    match constraint.and_then(|constraint| constraint.attr("id")) {
+        Some(constraint) => {
+            let text = format!("rule {id} of location constraint {constraint}");
+            Cause::new("rule", text).from(id).from(constraint).with_remedy(remedy(constraint))
+        }
+        None => Cause::new("rule", format!("rule {id}")).from(id).with_remedy(remedy(id)),
+    }
+}
+
+/// The cause of a ban by `resource-discovery=exclusive`, with the constraints that set it.
+pub(crate) fn exclusive_cause(cluster: &Cluster, locations: &Locations, rsc: RscIdx) -> Cause {
+    let text = "it can run only on nodes with resource-discovery=exclusive";
+    let top = cluster.uber_parent(rsc);
+    let of = locations.iter().filter(|location| {
+        location.discovery == Discovery::Exclusive && (location.rsc == rsc || location.rsc == top)
+    });
+    let ids = of.filter_map(|location| cluster.document.node(location.source?).attr("id"));
+    ids.fold(Cause::new("exclusive", text).of(cluster, rsc), Cause::from)
+}
+
+/// Why an instance of a clone or bundle is banned from a node.
+pub(crate) fn no_instance_cause(cluster: &Cluster, instance: RscIdx, node: NodeIdx) -> Cause {
+    let top = cluster[instance].parent.unwrap_or(instance);
+    let (id, name) = (&cluster[top].id, &cluster[node].name);
+    if !cluster.is_available(node) {
+        return unavailable(cluster, node);
+    }
+    let cause = |text: String| Cause::new("instances", text).of(cluster, top);
+    if parent_entry(cluster, instance, node).is_none_or(|entry| entry.score < 0) {
+        Cause { is_derived: true, ..cause(format!("{id} cannot run on {name}")) }
+    } else {
+        Cause { takes_nodes: true, ..cause(format!("{id} has reached its instance limit")) }
+    }
+}
+
+/// The cause that cites a hold of the planner.
+pub(crate) fn from_hold(cluster: &Cluster, hold: &Hold) -> Cause {
+    let cause = Cause::new("hold", &*hold.reason).with_remedy(&*hold.remedy);
+    match cluster.node_named(&hold.node) {
+        Some(node) => cause.at(cluster, node),
+        None => cause,
+    }
+}

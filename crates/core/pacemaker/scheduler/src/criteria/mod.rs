@@ -1,0 +1,143 @@
+//! Scores the allowed nodes of each resource by the criteria that do not depend on assignments:
+//! shutdown locks, locations, stickiness, fail counts and exclusive discovery.
+
+pub(crate) mod location;
+mod shutdown_lock;
+
+use pcmk_types::Task;
+use pcmk_types::score::INFINITY;
+use sched_model::failcount::Counting;
+use sched_model::role::Discovery;
+use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
+
+use self::shutdown_lock::lock_for_shutdown;
+use crate::causes;
+use crate::causes::exclusive_cause;
+use crate::constraints::Locations;
+use crate::detail_log::log_fail_count;
+
+/// Computes the scores of each resource's allowed nodes.
+///
+/// `locations` changes only in that the primitive in a bundle inherits the bundle's role locations.
+pub(crate) fn apply_node_criteria(cluster: &mut Cluster, locations: &mut Locations) {
+    NodeCriteria { cluster, locations }.apply_all();
+}
+
+struct NodeCriteria<'a> {
+    cluster: &'a mut Cluster,
+    locations: &'a mut Locations,
+}
+
+impl NodeCriteria<'_> {
+    fn apply_all(&mut self) {
+        if self.cluster.options.shutdown_lock {
+            for rsc in self.cluster.top.clone() {
+                lock_for_shutdown(self.cluster, rsc);
+            }
+        }
+        for location in (0..self.locations.len()).rev() {
+            self.apply_location(self.locations[location].rsc, location);
+        }
+        for rsc in self.cluster.top.clone() {
+            self.apply_stickiness(rsc);
+        }
+        for node in self.cluster.node_order.clone() {
+            let has_failures = self.cluster.has_failures(node);
+            for rsc in self.cluster.top.clone() {
+                if has_failures {
+                    self.ban_after_failures(rsc, node);
+                }
+                self.apply_exclusive_discovery(rsc, node);
+            }
+        }
+    }
+
+    /// Adds `resource-stickiness` to the node of each managed primitive that is active on exactly
+    /// one.
+    fn apply_stickiness(&mut self, rsc: RscIdx) {
+        if !self.cluster[rsc].children.is_empty() {
+            for child in self.cluster[rsc].children.clone() {
+                self.apply_stickiness(child);
+            }
+            return;
+        }
+        let resource = &self.cluster[rsc];
+        let stickiness = resource.stickiness;
+        let [node] = resource.running_on[..] else { return };
+        if !resource.is(RscFlags::MANAGED)
+            || stickiness < 1
+            || (!self.cluster.options.symmetric && !resource.allowed.has(node))
+        {
+            return;
+        }
+        self.cluster.because(|cluster| causes::stickiness(cluster, rsc, stickiness));
+        self.cluster.add_score(rsc, node, stickiness);
+    }
+
+    /// Bans a resource from a node where it has reached its threshold, unless its failures are
+    /// being cleared.
+    fn ban_after_failures(&mut self, rsc: RscIdx, node: NodeIdx) {
+        if !self.cluster[rsc].children.is_empty() {
+            for child in self.cluster[rsc].children.clone() {
+                self.ban_after_failures(child, node);
+            }
+            return;
+        }
+        if self.cluster.actions_on(rsc, &Task::ClearFailcount, node).is_empty()
+            && let Some(banned) = threshold_reached(self.cluster, rsc, node)
+        {
+            self.cluster.because(|cluster| causes::failures(cluster, rsc, node));
+            self.cluster.add_score(banned, node, -INFINITY);
+        }
+    }
+
+    /// A resource with `resource-discovery=exclusive` on some nodes is banned from all others.
+    fn apply_exclusive_discovery(&mut self, rsc: RscIdx, node: NodeIdx) {
+        let top = self.cluster.uber_parent(rsc);
+        if !self.cluster[rsc].exclusive_discovery && !self.cluster[top].exclusive_discovery {
+            return;
+        }
+        for child in self.cluster[rsc].children.clone() {
+            self.apply_exclusive_discovery(child, node);
+        }
+        if let Some(entry) = self.cluster[rsc].allowed.get_mut(node)
+            && entry.discovery != Discovery::Exclusive
+        {
+            entry.score = -INFINITY;
+        }
+        if self.cluster.reasons.is_some() {
+            let cause = exclusive_cause(self.cluster, self.locations, rsc);
+            self.cluster.because(|_| cause);
+            self.cluster.settle(rsc);
+        }
+    }
+}
+
+/// If `rsc` has reached its `migration-threshold` on a node, logs that and returns the resource to
+/// ban. For an anonymous instance, that is the whole clone.
+pub(crate) fn threshold_reached(
+    cluster: &mut Cluster,
+    rsc: RscIdx,
+    node: NodeIdx,
+) -> Option<RscIdx> {
+    let threshold = cluster[rsc].migration_threshold;
+    if threshold == 0 || cluster[rsc].is(RscFlags::IGNORE_FAILURE) {
+        return None;
+    }
+    let counting = Counting { effective: true, fillers: true };
+    let failures = cluster.failures(node, rsc, counting, None).count;
+    if failures > 0 {
+        log_fail_count(cluster, rsc, node, failures);
+    }
+    if failures <= 0 || threshold > failures {
+        return None;
+    }
+    let banned = if cluster[rsc].is(RscFlags::UNIQUE) { rsc } else { cluster.uber_parent(rsc) };
+    let text = format!(
+        "{} cannot run on {} due to reaching migration threshold (clean up resource to allow \
+         again) | failures={failures} migration-threshold={threshold}",
+        cluster[banned].id, cluster[node].name
+    );
+    cluster.reports.warning("pcmk__threshold_reached", text);
+    Some(banned)
+}

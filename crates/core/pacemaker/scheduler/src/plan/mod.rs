@@ -1,0 +1,109 @@
+//! The finished plan and its queries.
+
+mod constraints;
+mod dot;
+mod reach;
+
+use std::ops::{Deref, DerefMut};
+
+use cib_status::Hold;
+use sched_model::reasons::Cause;
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, RscIdx};
+use transition::Graph;
+
+use crate::causes::from_hold;
+use crate::changes::{Change, NodeChange, node_changes, resource_changes};
+use crate::common::nodes::fencing_hold;
+use crate::constraints::Constraints;
+use crate::exclusions::BlockedAssignment;
+use crate::ordering::holds::HeldActions;
+use crate::score_log::Told;
+
+pub use self::constraints::{ConfiguredColocation, ConfiguredLocation};
+pub use self::reach::Reach;
+
+/// The result of a scheduler run: the cluster model with its assignments and actions, and the
+/// transition graph. It dereferences to the [`Cluster`].
+#[derive(Debug)]
+pub struct Plan {
+    pub(crate) cluster: Cluster,
+    pub(crate) constraints: Constraints,
+    pub(crate) graph: Graph,
+    pub(crate) score_log: Vec<Told>,
+    pub(crate) diagnostics: Diagnostics,
+}
+
+/// The actions and instances that the last two phases have blocked. Explanations and revisions of
+/// the plan start from these.
+#[derive(Debug, Default)]
+pub(crate) struct Diagnostics {
+    pub(crate) held_actions: HeldActions,
+    /// The instances that an interleaved ordering has taken off their nodes.
+    pub(crate) unpaired: Vec<BlockedAssignment>,
+    /// The actions that were left out of the graph because one of their inputs is not in it.
+    pub(crate) dropped: Vec<ActionIdx>,
+}
+
+impl Deref for Plan {
+    type Target = Cluster;
+    fn deref(&self) -> &Cluster {
+        &self.cluster
+    }
+}
+
+impl DerefMut for Plan {
+    fn deref_mut(&mut self) -> &mut Cluster {
+        &mut self.cluster
+    }
+}
+
+impl Plan {
+    /// The cluster model with the assignments and actions of this plan.
+    pub fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
+    pub fn into_cluster(self) -> Cluster {
+        self.cluster
+    }
+
+    pub fn graph(&self) -> &Graph {
+        &self.graph
+    }
+
+    /// The scores and capacities that [`ScoreLogOptions`](crate::ScoreLogOptions) requested.
+    #[deprecated = "later:told=score_log"]
+    pub fn told(&self) -> &[Told] {
+        &self.score_log
+    }
+
+    /// The resources with a held action, each with the hold.
+    pub fn held(&self) -> impl Iterator<Item = (RscIdx, &Hold)> {
+        let held = self
+            .diagnostics
+            .held_actions
+            .iter()
+            .filter(|(idx, _)| !self.actions[**idx].is(ActionFlags::RUNNABLE));
+        held.filter_map(|(idx, hold)| Some((self.actions[*idx].rsc?, &self.verdict.holds[*hold])))
+    }
+
+    pub(crate) fn hold_cause(&self, idx: ActionIdx) -> Option<Cause> {
+        Some(from_hold(self, &self.verdict.holds[*self.diagnostics.held_actions.get(&idx)?]))
+    }
+
+    /// The fencing and shutdowns that are scheduled.
+    pub fn node_changes(&self) -> Vec<NodeChange> {
+        node_changes(self)
+    }
+
+    /// The changes that are scheduled for resources. Like upstream, this gives a node to actions
+    /// that have none [LOG-1].
+    pub fn changes(&mut self) -> Vec<Change> {
+        resource_changes(self)
+    }
+
+    /// The hold that keeps this partition from fencing a node.
+    pub fn fencing_hold(&self, node: NodeIdx) -> Option<&Hold> {
+        fencing_hold(self, node)
+    }
+}
