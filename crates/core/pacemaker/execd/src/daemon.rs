@@ -6,7 +6,7 @@ mod claims;
 mod fencer;
 mod notify;
 mod op;
-mod requests;
+mod dispatch;
 mod run;
 #[cfg(test)]
 mod tests;
@@ -23,7 +23,7 @@ use sansio::{Core, Mono, NoJob, Now, Outbox};
 
 use self::claims::ClaimStore;
 use crate::config::Config;
-use crate::message::Request;
+use crate::request::Request;
 use alerts::Alerts;
 use fencer::Fencer;
 use op::{Op, OpId, OwnedAgent};
@@ -220,7 +220,7 @@ impl Executor {
                 let log = format!("Invalid XML in request from client {label}: {why}");
                 self.log(Level::Warning, log);
                 // It waits for an answer.
-                let answer = requests::reply(requests::NOT_UNDERSTOOD, self.calls);
+                let answer = dispatch::reply(dispatch::NOT_UNDERSTOOD, self.calls);
                 self.send_reply(conn, text.id, &answer);
             }
         }

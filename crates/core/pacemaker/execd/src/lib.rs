@@ -22,7 +22,7 @@
 
 mod config;
 mod daemon;
-mod message;
+mod request;
 mod record;
 pub mod remoted;
 mod systemd;

@@ -10,14 +10,14 @@ mod incoming;
 mod message;
 mod request;
 mod result;
-mod verdict;
+mod action_result;
 mod watchdogs;
 
 pub use incoming::{EventKind, FenceEvent, HistoryEntry, HistoryState, Incoming};
 pub use message::{Message, integer};
 pub use request::{Command, Fencing, LevelTarget, Request, Sender, registration, subscription};
 pub use result::FenceResult;
-pub use verdict::Verdict;
+pub use action_result::Verdict;
 pub use watchdogs::WatchdogReport;
 
 /// Systole's attribute of a fencing result: the milliseconds since the operation began.

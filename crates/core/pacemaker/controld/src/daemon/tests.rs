@@ -7,7 +7,7 @@ mod hostile;
 mod kit;
 mod level;
 mod partition;
-mod patience;
+mod timeouts;
 mod probe_queue;
 mod remote;
 mod results;

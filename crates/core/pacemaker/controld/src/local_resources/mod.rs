@@ -28,12 +28,12 @@ mod cib;
 mod claims;
 mod connection;
 mod deletion;
-mod describe;
+mod metadata;
 mod entry;
 mod execute;
 mod history;
 mod invoke;
-mod leave;
+mod shutdown;
 mod link;
 mod op;
 mod output;
@@ -45,7 +45,7 @@ mod tests;
 
 pub use self::claims::EXPECT_ARRIVAL;
 pub use connection::{ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions};
-pub use leave::Rest;
+pub use shutdown::Rest;
 pub use output::{Answer, CibCall, CibRequest, Describe, Output, Xml};
 pub use resources::{Asker, Invocation, LocalResources, Node, Standing};
 

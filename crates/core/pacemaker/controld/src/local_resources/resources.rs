@@ -16,7 +16,7 @@ use sansio::edge::Level;
 
 use crate::local_resources::cib::Writes;
 use crate::local_resources::deletion::Deletion;
-use crate::local_resources::describe::Questions;
+use crate::local_resources::metadata::Questions;
 use crate::local_resources::history::Record;
 use crate::local_resources::invoke::Held;
 use crate::local_resources::link::{Asked, Link, State};

@@ -9,7 +9,7 @@ use pcmk_types::ExecStatus;
 use sansio::edge::{Care, ChildEvent, Conn, Level, Output, Spawn};
 
 use super::{Executor, Runs};
-use crate::message::Request;
+use crate::request::Request;
 
 /// How long alerts get at the end beyond their own time.
 const DRAIN: Duration = Duration::from_secs(5);

@@ -7,7 +7,7 @@ use sansio::edge::{Conn, Output};
 use sansio::{Now, mutant};
 
 use super::op::OpId;
-use super::requests::NOT_THERE_TO_CANCEL;
+use super::dispatch::NOT_THERE_TO_CANCEL;
 use super::{Executor, Runs, Wake};
 
 impl Executor {

@@ -10,7 +10,7 @@ use sansio::edge::{Conn, Level, Output};
 
 use super::Executor;
 use super::op::Op;
-use crate::message::Request;
+use crate::request::Request;
 
 /// What is left of an output that no message has room for, in bytes.
 const OUTPUT_SHORT: usize = 4096;

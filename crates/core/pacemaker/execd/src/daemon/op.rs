@@ -7,7 +7,7 @@ use pcmk_types::Task;
 use sansio::Mono;
 
 use super::units::UnitWork;
-use crate::message::Request;
+use crate::request::Request;
 
 /// Number of an action in the executor's life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

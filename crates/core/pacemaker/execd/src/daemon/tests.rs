@@ -3,7 +3,7 @@
 mod alerts;
 mod claims;
 mod fencing;
-mod orders;
+mod actions;
 mod units;
 
 use agents::standard::Places;

@@ -4,10 +4,10 @@
 mod actions;
 mod bench;
 mod claims;
-mod leaving;
-mod noise;
+mod lifecycle;
+mod malformed;
 mod recorded;
-mod removal;
+mod deletion;
 
 /// Every planted mistake makes one of the rules' tests fail.
 #[cfg(debug_assertions)]
@@ -22,8 +22,8 @@ fn every_mutant_is_found() {
         actions::notifications_run_during_a_join,
         actions::nothing_begins_in_a_node_that_leaves_or_has_no_cluster,
         actions::what_is_asked_of_a_resource_is_done_in_that_order,
-        leaving::joins_hear_of_what_is_under_way,
-        leaving::joins_hear_of_what_the_executor_has_not_confirmed,
+        lifecycle::joins_hear_of_what_is_under_way,
+        lifecycle::joins_hear_of_what_the_executor_has_not_confirmed,
     ];
     for mutant in crate::local_resources::MUTANTS {
         sansio::mutant::set(Some(mutant));

@@ -13,7 +13,7 @@ use sansio::{Now, mutant};
 
 use super::op::Op;
 use super::{Executor, OPS_OF_RESOURCE, RESOURCES, Resource, seconds};
-use crate::message::Request;
+use crate::request::Request;
 
 /// Numbers of errors as they are sent, negative.
 mod errno {
