@@ -1,8 +1,8 @@
 //! A claim as XML, in the executor's files and in its replies.
 
 use ha_xml::{NodeId, NodeRef};
-use pcmk_proto::executor::Data;
-use pcmk_proto::xml::Text;
+use pcmk_proto::executor::DataElement;
+use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::Task;
 
 use crate::{Agent, Claim, Ledger, Migration, Role, State};
@@ -15,9 +15,9 @@ const PAGE_BYTES: usize = 64 << 10;
 const NEXT_PAGE: &str = "lrmd_claims_after";
 
 /// Writes a claim into an element named [`ELEMENT`].
-pub fn write(text: &mut Text, element: NodeId, rsc: &str, claim: &Claim) {
+pub fn write(text: &mut XmlBuilder, element: NodeId, rsc: &str, claim: &Claim) {
     let Claim { agent, parameters, role, state, migration, awaited_notifications } = claim;
-    let mut set = |name: &str, value: &str| text.set_of(element, name, value);
+    let mut set = |name: &str, value: &str| text.set_on(element, name, value);
     set("id", rsc);
     set("class", &agent.class);
     agent.provider.iter().for_each(|provider| set("provider", provider));
@@ -37,47 +37,48 @@ pub fn write(text: &mut Text, element: NodeId, rsc: &str, claim: &Claim) {
         set("migrate_target", target);
         set("migrate_time", &began_s.to_string());
     }
-    text.parameters(element, &Vec::from_iter(parameters.clone()));
+    text.add_parameters(element, &Vec::from_iter(parameters.clone()));
     for (task, nodes) in awaited_notifications {
-        let notification = text.add(element, "notification");
-        text.set_of(notification, "operation", task.as_str());
-        text.set_of(notification, "nodes", nodes);
+        let notification = text.add_element(element, "notification");
+        text.set_on(notification, "operation", task.as_str());
+        text.set_on(notification, "nodes", nodes);
     }
 }
 
 /// Reads what [`write`] wrote. A state that this release does not know counts as unfinished.
 pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
-    let data = Data::of(element);
-    let (class, name) = data.owned("class").zip(data.owned("type"))?;
-    let state = match data.text("state") {
+    let data = DataElement::new(element);
+    let (class, name) = data.owned_attr("class").zip(data.owned_attr("type"))?;
+    let state = match data.attr("state") {
         Some("settled") => State::Settled,
         Some("refreshed") => State::Refreshed,
         _ => State::Unfinished {
-            action: data.text("operation").unwrap_or("action").into(),
+            action: data.attr("operation").unwrap_or("action").into(),
             timeout_ms: data.milliseconds("timeout"),
         },
     };
-    let ends = data.owned("migrate_source").zip(data.owned("migrate_target"));
-    let began_s = data.text("migrate_time").and_then(|time| time.parse().ok()).unwrap_or(0);
-    let notifications = element.elements().filter(|child| child.is("notification")).map(Data::of);
+    let ends = data.owned_attr("migrate_source").zip(data.owned_attr("migrate_target"));
+    let began_s = data.attr("migrate_time").and_then(|time| time.parse().ok()).unwrap_or(0);
+    let notifications =
+        element.elements().filter(|child| child.is("notification")).map(DataElement::new);
     let claim = Claim {
-        agent: Agent { class, provider: data.owned("provider"), name },
+        agent: Agent { class, provider: data.owned_attr("provider"), name },
         parameters: data.parameters().into_iter().collect(),
-        role: if data.text("role") == Some("Started") { Role::Started } else { Role::Promoted },
+        role: if data.attr("role") == Some("Started") { Role::Started } else { Role::Promoted },
         state,
         migration: ends.map(|(source, target)| Migration { source, target, began_s }),
         awaited_notifications: notifications
-            .filter_map(|it| it.text("operation").map(Task::from).zip(it.owned("nodes")))
+            .filter_map(|it| it.attr("operation").map(Task::from).zip(it.owned_attr("nodes")))
             .collect(),
     };
-    Some((data.owned("id")?, claim))
+    Some((data.owned_attr("id")?, claim))
 }
 
 /// Adds the claims that follow the resource `after` to a reply, as far as one message holds them.
-pub fn write_page(reply: &mut Text, ledger: &Ledger, after: &str) {
+pub fn write_page(reply: &mut XmlBuilder, ledger: &Ledger, after: &str) {
     let mut bytes = 0;
     for (rsc, claim) in ledger.iter().skip_while(|(rsc, _)| *rsc <= after) {
-        let element = reply.add(reply.root(), ELEMENT);
+        let element = reply.add_element(reply.root(), ELEMENT);
         write(reply, element, rsc, claim);
         let parameters = claim.parameters.iter().map(|(name, value)| name.len() + value.len() + 4);
         bytes += 256 + parameters.sum::<usize>();
@@ -122,9 +123,9 @@ mod tests {
         (0..100).for_each(|number| sent.restore(format!("r{number}"), claim(2000)));
         let (mut received, mut after, mut pages) = (Ledger::default(), Some(String::new()), 0);
         while let Some(cursor) = after {
-            let mut reply = Text::new("lrmd_reply");
+            let mut reply = XmlBuilder::new("lrmd_reply");
             write_page(&mut reply, &sent, &cursor);
-            let reply = Document::parse(&reply.bytes()).unwrap();
+            let reply = Document::parse(&reply.to_bytes()).unwrap();
             after = read_page(reply.root(), &mut received).map(str::to_owned);
             pages += 1;
         }

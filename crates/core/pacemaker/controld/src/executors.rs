@@ -6,8 +6,8 @@ mod metadata;
 use std::collections::BTreeMap;
 
 use crate::local_resources::{
-    Answer, Asker, CibCall, ConnectionRequest, Invocation, LocalResources, Node, Output, Rest,
-    Standing,
+    CibCall, ConnectionRequest, ControllerState, DirectReply, Invocation, LocalResources, Node,
+    Output, Requester, ShutdownStatus,
 };
 use agents::alerts::Alert;
 use cib::{CallOptions, Operation};
@@ -47,7 +47,7 @@ pub(crate) enum Step {
     Idle,
     Performed,
     /// The caller must route this reply to the sender of a request.
-    Reply(Box<Answer>),
+    Reply(Box<DirectReply>),
     /// The caller must act on the connection resource with this ID.
     Connection(String, ConnectionRequest),
     /// The caller must send a request to the executor of the remote node with this key.
@@ -77,7 +77,7 @@ pub(crate) struct Executors {
     host: Node,
     /// By node name in lower case.
     remote: BTreeMap<String, LocalResources>,
-    standing: Standing,
+    controller_state: ControllerState,
     codec: Codec,
     /// The variables that agents inherit when they print their metadata.
     agent_environment: Vec<(String, String)>,
@@ -94,7 +94,7 @@ impl Executors {
             local: None,
             host: Node::default(),
             remote: BTreeMap::new(),
-            standing: Standing::default(),
+            controller_state: ControllerState::default(),
             codec,
             agent_environment: Vec::new(),
             alerts: Vec::new(),
@@ -194,13 +194,13 @@ impl Executors {
     }
 
     /// Cancels all recurring actions and returns what is left, if the local executor is connected.
-    pub(crate) fn wind_down(&mut self, rt: &Runtime) -> Option<Rest> {
+    pub(crate) fn wind_down(&mut self, rt: &Runtime) -> Option<ShutdownStatus> {
         let local = self.local.as_mut().filter(|executor| executor.ipc.is_ready())?;
-        let mut rest = local.resources.wind_down(rt.now());
+        let mut status = local.resources.wind_down(rt.now());
         for resources in self.remote.values_mut() {
-            rest.pending.extend(resources.wind_down(rt.now()).pending);
+            status.pending.extend(resources.wind_down(rt.now()).pending);
         }
-        Some(rest)
+        Some(status)
     }
 
     /// Whether the CIB manager has yet to confirm an update of any node's history.
@@ -227,12 +227,12 @@ impl Executors {
         rt: &Runtime,
         nodes: &mut Nodes,
         task: &str,
-        asker: &Asker,
+        requester: &Requester,
         action: NodeRef<'_>,
     ) {
         // On the wire, a reprobe is called `probe_again`.
         let task = if task == "probe_again" { "reprobe" } else { task };
-        let request = Invocation { task, asker, action: Some(action) };
+        let request = Invocation { task, requester, action: Some(action) };
         let is_known = |name: &str| self.remote.contains_key(&name.to_ascii_lowercase());
         let remote = remote_target(nodes, action)
             .filter(|name| is_known(name) || !mutant::active("REM-1/weaken"))
@@ -242,9 +242,10 @@ impl Executors {
         }
         if task == "reprobe" && action.attr("on_node").is_none() {
             // A reprobe of all nodes reaches only cluster nodes. The client expects one reply.
-            let asker = &Asker { system: system::TRANSITIONER.to_owned(), ..Asker::default() };
+            let requester =
+                &Requester { system: system::TRANSITIONER.to_owned(), ..Requester::default() };
             for resources in self.remote.values_mut().filter(|resources| resources.is_ready()) {
-                resources.invoke(rt.now(), &Invocation { asker, ..request });
+                resources.invoke(rt.now(), &Invocation { requester, ..request });
             }
         }
         if let Some(resources) = self.local() {
@@ -271,23 +272,24 @@ impl Executors {
     /// Runs the alert agents for a node or fencing event.
     pub(crate) fn alert(&mut self, rt: &Runtime, event: &agents::alerts::Event<'_>) {
         if let Some(resources) = self.local() {
-            resources.tell_of(rt.now(), event);
+            resources.send_alerts(rt.now(), event);
         }
     }
 
     /// Updates the parts of the controller's state that decide which actions may run.
     pub(crate) fn follow_state(&mut self, fsm: &Fsm, options: &Options) {
         let state = fsm.state();
-        let standing = Standing {
+        let controller_state = ControllerState {
             is_settled: state.is_settled(),
-            is_leaving: fsm.is_shutting_down(),
+            is_shutting_down: fsm.is_shutting_down(),
             has_no_primary: matches!(state, State::Election | State::Pending),
-            keeps_locks: options.shutdown_lock,
-            dc_level: fsm.dc_feature_set().to_string(),
+            has_shutdown_lock: options.shutdown_lock,
+            dc_feature_set: fsm.dc_feature_set().to_string(),
         };
-        if standing != self.standing {
-            self.all().for_each(|resources| resources.set_standing(standing.clone()));
-            self.standing = standing;
+        if controller_state != self.controller_state {
+            self.all()
+                .for_each(|resources| resources.set_controller_state(controller_state.clone()));
+            self.controller_state = controller_state;
         }
     }
 
@@ -302,16 +304,16 @@ impl Executors {
         match input {
             LinkInput::Connected => {
                 executor.ipc.mark_ready();
-                executor.resources.connected(rt.now());
+                executor.resources.on_connected(rt.now());
                 None
             }
             LinkInput::Frame(frame) => {
                 let (id, text) = executor.ipc.receive_text(rt, frame)?;
                 if frame.channel == Channel::Response {
-                    executor.resources.response(rt.now(), id, &text);
+                    executor.resources.on_response(rt.now(), id, &text);
                     return Some(ExecutorEvent::Response);
                 }
-                executor.resources.event(rt.now(), &text);
+                executor.resources.on_notification(rt.now(), &text);
                 Some(ExecutorEvent::Notification)
             }
             LinkInput::Closed(reason) => {
@@ -328,7 +330,7 @@ impl Executors {
 
     pub(crate) fn on_cib_reply(&mut self, rt: &Runtime, node: &str, id: u64, rc: i32) {
         if let Some(resources) = self.by_key(node) {
-            resources.cib_answered(rt.now(), id, rc);
+            resources.on_cib_reply(rt.now(), id, rc);
         }
     }
 
@@ -337,25 +339,27 @@ impl Executors {
         let ExecutorContext { rt, options, cib, attrd } = context;
         let Some((node, output)) = self.next_output() else { return Step::Idle };
         match output {
-            Output::Ask { id, text } if node != self.host.name => {
+            Output::ExecutorRequest { id, text } if node != self.host.name => {
                 return Step::Remote { node, id, text };
             }
-            Output::Ask { id, text } => {
+            Output::ExecutorRequest { id, text } => {
                 if let Some(executor) = &mut self.local
                     && !executor.ipc.send_numbered(rt, id, &text)
                 {
-                    executor.resources.response(rt.now(), id, TOO_LARGE);
+                    executor.resources.on_response(rt.now(), id, TOO_LARGE);
                 }
             }
             Output::Connection { rsc, request } => return Step::Connection(rsc, request),
-            Output::Alert(order) => self.local().into_iter().for_each(|all| all.run_alert(&order)),
-            Output::Describe(query) => {
+            Output::Alert(invocation) => {
+                self.local().into_iter().for_each(|all| all.run_alert(&invocation));
+            }
+            Output::QueryMetadata(query) => {
                 let completed = self.metadata.start(rt, node, query);
                 self.deliver_metadata(rt, completed);
             }
             Output::Cib(request) => write_history(rt, cib, node, &request),
-            Output::Tell(answer) => return Step::Reply(Box::new(answer)),
-            Output::Refresh => options.write_last_refresh(rt, cib),
+            Output::Reply(reply) => return Step::Reply(Box::new(reply)),
+            Output::TriggerScheduler => options.write_last_refresh(rt, cib),
             Output::ClearFailures { node, rsc, action, interval_ms, is_remote } => {
                 let action = action.as_ref().map(|action| (action, interval_ms));
                 attrd.clear_failures(rt, &node, &rsc, action, is_remote);
@@ -370,7 +374,7 @@ impl Executors {
         if let Some(Completed { node, id, event }) = completed
             && let Some(resources) = self.by_key(&node)
         {
-            resources.described(rt.now(), id, &event);
+            resources.on_metadata(rt.now(), id, &event);
         }
     }
 
@@ -405,7 +409,7 @@ impl Executors {
         let mut resources = LocalResources::reached_from(self.host.clone(), node);
         resources.inherit_environment(&self.agent_environment);
         resources.set_alerts(self.alerts.clone(), rt.machine().zone_name());
-        resources.set_standing(self.standing.clone());
+        resources.set_controller_state(self.controller_state.clone());
         resources
     }
 }
@@ -429,7 +433,7 @@ impl Executor {
             return;
         }
         if was_ready {
-            self.resources.disconnected(rt.now(), reason);
+            self.resources.on_disconnected(rt.now(), reason);
         }
         if was_ready && !mutant::active("CTRL-32/remove") {
             rt.fail(Level::Critical, format!("Lost connection to local executor: {reason}"));

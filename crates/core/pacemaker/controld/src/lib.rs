@@ -10,6 +10,7 @@
 //! | `membership`, `join`, `reconcile`, `election`, `shutdown`, `watchdog` | what every controller does |
 //! | `dc` | join rounds, scheduling, the transition, results, fencing, throttling |
 //! | `nodes`, `executors`, `options`, `clients` | what the controller knows |
+//! | `local_resources` | executes actions through an executor, and records their results |
 //! | `remote` | connections to remote nodes, their states, and the IPC proxy |
 //! | `links` | connections to the CIB manager, fencer, attribute manager and scheduler |
 //! | `runtime`, `fsm`, `message` | time, timers and outputs; states and signals; the wire format |
@@ -31,7 +32,7 @@ mod executors;
 mod fsm;
 mod join;
 mod links;
-pub mod local_resources;
+mod local_resources;
 mod membership;
 mod message;
 mod nodes;

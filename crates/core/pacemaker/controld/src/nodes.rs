@@ -62,7 +62,7 @@ impl Nodes {
         self.cluster.start();
     }
 
-    /// Leaves the CPG group. `is_idle` says that no resource can be active on this node.
+    /// Leaves the CPG group. `is_idle` is set if no resource can be active on this node.
     pub(crate) fn leave(&mut self, now: Now, is_idle: bool) {
         if is_idle { self.cluster.leave_idle(now) } else { self.cluster.leave(now) }
     }

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::local_resources::Asker;
+use crate::local_resources::Requester;
 use ha_xml::{Document, NodeRef};
 use sansio::Mono;
 
@@ -79,8 +79,9 @@ impl ProbeQueue<'_> {
         } else if self.executors.pending_actions() >= self.state.job_limit {
             return false;
         }
-        let asker = Asker { system: system::TRANSITIONER.to_owned(), ..Asker::default() };
-        self.executors.invoke(self.rt, self.nodes, "lrm_invoke", &asker, action);
+        let requester =
+            Requester { system: system::TRANSITIONER.to_owned(), ..Requester::default() };
+        self.executors.invoke(self.rt, self.nodes, "lrm_invoke", &requester, action);
         self.state.actions.pop_front();
         true
     }

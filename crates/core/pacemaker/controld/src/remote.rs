@@ -287,9 +287,11 @@ impl Remote<'_> {
                 (node.greeting, node.lacks_watchdog) = (greeting, false);
                 self.drive(key, Connection::on_registered);
             }
-            Ok(Received::Reply(id)) => self.executors.remote(key)?.response(now, id, &frame.body),
+            Ok(Received::Reply(id)) => {
+                self.executors.remote(key)?.on_response(now, id, &frame.body);
+            }
             Ok(Received::ActionResult) if node.connection.is_active() => {
-                self.executors.remote(key)?.event(now, &frame.body);
+                self.executors.remote(key)?.on_notification(now, &frame.body);
             }
             Ok(Received::Poke) => self.drive(key, Connection::on_poke),
             Ok(Received::NewClient) if node.connection.on_other_host(now.mono) => self.perform(key),

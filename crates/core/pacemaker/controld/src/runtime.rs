@@ -14,7 +14,7 @@ const OUTPUTS_MAX: usize = 1 << 18;
 /// The controller numbers its connections after those of the CPG client.
 const FIRST_CONN: u64 = 2 * messaging::cpg::CONNS;
 
-/// The exit statuses of the daemon, which tell pacemakerd what to do next.
+/// The exit statuses of the daemon, which determine what pacemakerd does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Exit {
     Ok = 0,

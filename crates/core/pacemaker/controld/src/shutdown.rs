@@ -58,15 +58,15 @@ impl Shutdown {
             rt.arm(Timer::Exit, EXIT_TIMEOUT);
         }
         let mut is_idle = false;
-        if let Some(rest) = executors.wind_down(rt) {
-            is_idle = self.is_approved && rest.is_over() && !rest.has_claims;
-            if !rest.is_over() && !mutant::active("CTRL-31/remove") {
-                let count = rest.pending.len();
+        if let Some(status) = executors.wind_down(rt) {
+            is_idle = self.is_approved && status.is_complete() && !status.has_claims;
+            if !status.is_complete() && !mutant::active("CTRL-31/remove") {
+                let count = status.pending.len();
                 let text = format!("Waiting for {count} pending actions before shutting down");
                 return rt.log(Level::Info, text);
             }
-            if !rest.active.is_empty() && step == Stopping::Resources {
-                let active = rest.active.join(" ");
+            if !status.active.is_empty() && step == Stopping::Resources {
+                let active = status.active.join(" ");
                 rt.log(Level::Error, format!("Resources are still active at shutdown: {active}"));
             }
             if executors.has_unwritten() && !mutant::active("CTRL-31/weaken") {
@@ -74,8 +74,8 @@ impl Shutdown {
             }
         }
         fsm.set_step(State::Stopping(Stopping::Group));
-        // [CTRL-34] Leaving the group cleanly tells peers that no resource runs here any more,
-        // which only the DC can know.
+        // [CTRL-34] Peers conclude from a clean leave that no resource runs here any more, which
+        // only the DC can know.
         if nodes.local().is_none() || self.is_escalated {
             return finish(rt);
         }

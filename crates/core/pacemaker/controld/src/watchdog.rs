@@ -36,7 +36,7 @@ pub(crate) struct WatchdogCheck {
     /// The remote nodes that the DC's last input showed on hosts that send no reports, and
     /// whether each is still connected.
     foreign: Vec<(String, bool)>,
-    /// What the fencer has been told.
+    /// The last report that was sent to the fencer.
     reported: Option<WatchdogReport>,
 }
 
@@ -105,7 +105,7 @@ impl WatchdogCheck {
         self.foreign.clear();
     }
 
-    /// [FENCE-32] Tells the fencer the result of the local check, and which remote nodes are
+    /// [FENCE-32] Sends the fencer the result of the local check, and which remote nodes are
     /// connected. `remotes` has each one's name, and whether it has a watchdog.
     pub(crate) fn report<'a>(
         &mut self,
@@ -139,7 +139,7 @@ impl WatchdogCheck {
         self.call == Some(call)
     }
 
-    /// `list` is `None` if the query failed. An empty list stands for all nodes.
+    /// `list` is `None` if the query failed. An empty list means all nodes.
     pub(crate) fn on_reply(
         &mut self,
         rt: &mut Runtime,

@@ -4,20 +4,20 @@ use agents::standard::Places;
 use sansio::edge::User;
 use sansio::setup::{self, SetupError};
 
-/// What an executor is told at its start.
+/// The executor's startup configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Config {
-    /// Where agents are, and what they inherit.
+    /// The search paths for agents and secrets, and the environment that agents inherit.
     pub places: Places,
-    /// As whom alerts run; None: as the daemon.
+    /// The user that alert agents run as. With `None`, they run as the daemon's user.
     pub cluster_user: Option<User>,
-    /// The buffer of connections, in bytes.
+    /// The size of an IPC connection's buffer, in bytes.
     pub buffer: usize,
-    /// Makes the ids of clients, which grant nothing.
+    /// The seed for client IDs. An ID grants no privilege, so it need not be unpredictable.
     pub seed: u64,
-    /// What sbd has set as the watchdog's timeout, if it runs, in milliseconds.
+    /// sbd's watchdog timeout, or `None` if sbd is not running.
     pub sbd_timeout_ms: Option<u64>,
-    /// `PCMK_node_start_state`, told to clients.
+    /// `PCMK_node_start_state`, which clients receive when they register.
     pub start_state: Option<String>,
     /// Whether claims are also kept in the runtime directory.
     pub stores_claims: bool,

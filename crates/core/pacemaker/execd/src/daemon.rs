@@ -1,12 +1,17 @@
-//! The core: who asks, for what, and in which order it is done.
+//! The executor's state, and the routing of its inputs and timers.
+//!
+//! An action passes through `dispatch` (the request), `run` (the queue and the agent) and `notify`
+//! (the result). Actions of fence devices run through `fencer`, and those of systemd units through
+//! `units`.
 
 mod alerts;
 mod cancel;
 mod claims;
+mod dispatch;
+mod errno;
 mod fencer;
 mod notify;
 mod op;
-mod dispatch;
 mod run;
 #[cfg(test)]
 mod tests;
@@ -16,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use messaging::ipc::{Clients, Codec, Flags, Users};
+use pcmk_proto::executor::CallOptions;
 use sansio::edge::{
     Child, ChildEvent, Conn, Credentials, Daemon, Frame, Input, Level, Output, UnitId,
 };
@@ -28,14 +34,14 @@ use alerts::Alerts;
 use fencer::Fencer;
 use op::{Op, OpId, OwnedAgent};
 
-/// Worst case of one handler: everything is cancelled and everybody is told.
-const OUTBOX: usize = 1 << 22;
-/// Actions that wait or come again on one resource.
-const OPS_OF_RESOURCE: usize = 1000;
-/// Registered resources.
-const RESOURCES: usize = 50_000;
-/// How much of what an agent says is kept of each of its outputs, in bytes.
-const OUTPUT_MAX: u32 = 10 << 20;
+/// Enough for the worst input: every action is cancelled, and every client is notified.
+const OUTBOX_CAPACITY: usize = 1 << 22;
+/// The limit on the queued and recurring actions of one resource.
+const MAX_OPS_PER_RESOURCE: usize = 1000;
+/// The limit on registered resources.
+const MAX_RESOURCES: usize = 50_000;
+/// How much is captured from each of an agent's output streams.
+const MAX_OUTPUT_BYTES: u32 = 10 << 20;
 
 /// A registered resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -43,67 +49,69 @@ struct Resource {
     class: Option<String>,
     provider: Option<String>,
     agent: Option<String>,
-    /// The same as its actions have it, all of them one.
-    shared: Arc<OwnedAgent>,
-    /// Options of the registration.
-    options: i32,
-    /// Asked for and not begun, in order.
+    /// The agent in the form that actions use. All actions of the resource share this allocation.
+    shared_agent: Arc<OwnedAgent>,
+    /// The call options of the registration.
+    options: CallOptions,
+    /// The actions that have not started yet, in the order of their requests.
     pending: VecDeque<OpId>,
-    /// Recurring ones whose time has come while another ran.
+    /// The recurring actions whose interval has elapsed. They run before those in `pending`.
     due: VecDeque<OpId>,
-    /// Recurring ones that have begun at least once, in the order of that.
+    /// The recurring actions that have started at least once, in the order of their first run.
     recurring: Vec<OpId>,
-    /// What a probe of a fence device is answered.
-    probe: fencer::Probe,
+    /// For a fence device: the state that a probe reports.
+    device_state: fencer::DeviceState,
 }
 
-/// Why something wakes up.
+/// The executor's timers. Of those that are due at the same time, the first variant fires first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Wake {
-    /// The start delay of an action is over.
-    Delay(OpId),
-    /// A recurring action comes again.
+enum Timer {
+    /// An action's start delay has elapsed.
+    StartDelay(OpId),
+    /// A recurring action is due again.
     Interval(OpId),
-    /// Look at the unit of an action again.
-    Unit(OpId),
-    /// The time of an action on a unit is over.
+    /// The next systemd call of an action is due: a poll of the unit's state, or a retry.
+    UnitPoll(OpId),
+    /// An action on a systemd unit has timed out.
     UnitDeadline(OpId),
-    /// Try to reach the fencer again.
-    Fencer,
-    /// Alerts had time enough at the end.
-    Drained,
+    /// The next attempt to connect to the fencer is due.
+    FencerRetry,
+    /// The wait for running alerts at shutdown has timed out.
+    AlertDrain,
 }
 
-/// Whose child it is.
+/// What a child process was started for: an action, or the alert with this sequence number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Runs {
+enum ChildOwner {
     Op(OpId),
     Alert(u64),
 }
 
-/// The executor.
+/// The core of `pacemaker-execd`.
 pub struct Executor {
     pub(crate) config: Config,
     started_wall_s: i64,
     clients: Clients,
-    calls: i32,
+    /// The call ID of the latest request, from any client.
+    last_call_id: i32,
     resources: BTreeMap<String, Resource>,
-    /// Each in a place of its own, where it stays while others come and go.
+    /// All queued, running and recurring actions. They are boxed so that they do not move when
+    /// the map changes.
     ops: BTreeMap<OpId, Box<Op>>,
     next_op: u64,
-    /// What runs on each resource, by its name: also when it has been
-    /// unregistered or registered anew meanwhile.
-    busy: BTreeMap<String, OpId>,
-    children: BTreeMap<Child, Runs>,
+    /// The running action of each resource, by resource ID. It is kept outside [`Resource`],
+    /// because it must block the resource even after an unregistration or a new registration.
+    running_ops: BTreeMap<String, OpId>,
+    children: BTreeMap<Child, ChildOwner>,
     next_child: u64,
-    /// Questions about units that are not answered.
+    /// The systemd calls that await a reply, with their actions.
     unit_calls: BTreeMap<UnitId, OpId>,
     next_unit_call: u64,
-    /// Whether systemd has ever answered.
+    /// Whether systemd has ever replied to this executor.
     has_systemd: bool,
-    timers: BTreeSet<(Mono, Wake)>,
-    /// When each is due: the same as in `timers`.
-    armed: BTreeMap<Wake, Mono>,
+    timers: BTreeSet<(Mono, Timer)>,
+    /// The deadline of each entry of `timers`, for disarming it.
+    deadlines: BTreeMap<Timer, Mono>,
     fencer: Fencer,
     alerts: Alerts,
     claims: ClaimStore,
@@ -111,17 +119,17 @@ pub struct Executor {
     out: Outbox<Output<NoJob>>,
 }
 
-/// Names of users do not matter here: privilege is by number.
-struct NoNames;
+/// The executor grants privileges by UID, so it needs no user names.
+struct NoUserNames;
 
-impl Users for NoNames {
+impl Users for NoUserNames {
     fn name(&self, _: u32) -> Option<String> {
         None
     }
 }
 
 impl Executor {
-    /// An executor that has just come up.
+    /// Creates an executor. It reports readiness once it has loaded the stored claims.
     pub fn new(now: Now, config: Config) -> Self {
         let codec = Codec { buffer: config.buffer.max(messaging::ipc::BUFFER_MIN) };
         let uid = config.cluster_user.map(|user| user.uid);
@@ -129,23 +137,23 @@ impl Executor {
             started_wall_s: seconds(now),
             clients: Clients::new(codec, uid, config.seed),
             config,
-            calls: 0,
+            last_call_id: 0,
             resources: BTreeMap::new(),
             ops: BTreeMap::new(),
             next_op: 0,
-            busy: BTreeMap::new(),
+            running_ops: BTreeMap::new(),
             children: BTreeMap::new(),
             next_child: 0,
             unit_calls: BTreeMap::new(),
             next_unit_call: 0,
             has_systemd: false,
             timers: BTreeSet::new(),
-            armed: BTreeMap::new(),
+            deadlines: BTreeMap::new(),
             fencer: Fencer::new(codec),
             alerts: Alerts::default(),
             claims: ClaimStore::default(),
             stopping: false,
-            out: Outbox::with_bound(OUTBOX),
+            out: Outbox::with_bound(OUTBOX_CAPACITY),
         };
         executor.load_claims();
         executor
@@ -170,107 +178,108 @@ impl Executor {
         self.out.push(Output::Log { part: "execd", level, text });
     }
 
-    fn new_child(&mut self, runs: Runs) -> Child {
+    fn new_child(&mut self, owner: ChildOwner) -> Child {
         self.next_child += 1;
         let child = Child(self.next_child);
-        self.children.insert(child, runs);
+        self.children.insert(child, owner);
         child
     }
 
-    fn arm(&mut self, at: Mono, wake: Wake) {
-        self.disarm(wake);
-        self.armed.insert(wake, at);
-        self.timers.insert((at, wake));
+    fn arm(&mut self, at: Mono, timer: Timer) {
+        self.disarm(timer);
+        self.deadlines.insert(timer, at);
+        self.timers.insert((at, timer));
     }
 
-    fn disarm(&mut self, wake: Wake) {
-        if let Some(at) = self.armed.remove(&wake) {
-            self.timers.remove(&(at, wake));
+    fn disarm(&mut self, timer: Timer) {
+        if let Some(at) = self.deadlines.remove(&timer) {
+            self.timers.remove(&(at, timer));
         }
     }
 
-    fn accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
-        self.clients.accepted(conn, service, peer, &NoNames);
-        self.tell_of_client(conn);
+    fn on_accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
+        self.clients.accepted(conn, service, peer, &NoUserNames);
+        self.notify_new_client(conn);
     }
 
-    fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
+    fn on_frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
         if self.fencer.owns(conn) {
-            return self.fencer_said(now, frame);
+            return self.on_fencer_frame(now, frame);
         }
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
             Err(why) => {
-                let label = self.label(conn);
+                let label = self.client_label(conn);
                 let text = format!("Could not read message from client {label}: {why}");
                 return self.log(Level::Warning, text);
             }
         };
-        // As the reference: who expects no answer is not served.
+        // As upstream, ignore a request that does not ask for a reply.
         if !text.flags.has(Flags::CLIENT_RESPONSE) {
-            let label = self.label(conn);
+            let label = self.client_label(conn);
             let text = format!("Ignoring request from client {label}: it does not ask for a reply");
             return self.log(Level::Warning, text);
         }
-        self.calls = self.calls.checked_add(1).unwrap_or(1);
-        match Request::read(&text.text, self.calls) {
-            Ok(request) => self.request(now, conn, text.id, &request),
+        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
+        match Request::read(&text.text, self.last_call_id) {
+            Ok(request) => self.on_request(now, conn, text.id, &request),
             Err(why) => {
-                let label = self.label(conn);
+                let label = self.client_label(conn);
                 let log = format!("Invalid XML in request from client {label}: {why}");
                 self.log(Level::Warning, log);
-                // It waits for an answer.
-                let answer = dispatch::reply(dispatch::NOT_UNDERSTOOD, self.calls);
-                self.send_reply(conn, text.id, &answer);
+                // The client is waiting for a reply.
+                let reply = dispatch::reply(errno::EPROTO, self.last_call_id);
+                self.send_reply(conn, text.id, &reply);
             }
         }
     }
 
-    fn label(&self, conn: Conn) -> String {
+    fn client_label(&self, conn: Conn) -> String {
         self.clients.get(conn).map_or("(gone)", |client| client.label()).to_owned()
     }
 
-    fn closed(&mut self, now: Now, conn: Conn, why: &str) {
+    fn on_closed(&mut self, now: Now, conn: Conn, why: &str) {
         if self.fencer.owns(conn) {
-            return self.fencer_lost(now, why);
+            return self.on_fencer_closed(now, why);
         }
         if let Some(client) = self.clients.closed(conn) {
-            self.client_left(now, &client.id);
+            self.on_client_disconnected(now, &client.id);
         }
     }
 
-    fn child(&mut self, now: Now, child: Child, event: &ChildEvent) {
+    fn on_child(&mut self, now: Now, child: Child, event: &ChildEvent) {
         match self.children.remove(&child) {
-            Some(Runs::Op(op)) => self.agent_ended(now, op, event),
-            Some(Runs::Alert(number)) => self.alert_ended(number, event),
+            Some(ChildOwner::Op(op)) => self.on_agent_exit(now, op, event),
+            Some(ChildOwner::Alert(number)) => self.on_alert_exit(number, event),
             None => self
                 .log(Level::Error, format!("Ignoring result of unknown child process {}", child.0)),
         }
     }
 
-    fn woken(&mut self, now: Now, wake: Wake) {
-        match wake {
-            Wake::Delay(op) => {
+    fn on_timer(&mut self, now: Now, timer: Timer) {
+        match timer {
+            Timer::StartDelay(op) => {
                 if let Some(op) = self.ops.get_mut(&op) {
                     op.delayed = false;
                     let rsc = op.rsc.clone();
-                    self.pump(now, &rsc);
+                    self.start_next_op(now, &rsc);
                 }
             }
-            Wake::Interval(op) => self.comes_again(now, op),
-            Wake::Unit(op) => self.look_at_unit(now, op),
-            Wake::UnitDeadline(op) => self.unit_too_late(now, op),
-            Wake::Fencer => self.reach_fencer(now),
-            Wake::Drained => self.abandon_alerts(),
+            Timer::Interval(op) => self.queue_next_run(now, op),
+            Timer::UnitPoll(op) => self.on_unit_poll_timer(now, op),
+            Timer::UnitDeadline(op) => self.on_unit_timeout(now, op),
+            Timer::FencerRetry => self.retry_fencer_connection(),
+            Timer::AlertDrain => self.abandon_alerts(),
         }
     }
 
+    /// Exits once the alerts have completed. Resource actions are not waited for.
     fn stop(&mut self, now: Now) {
         let count = self.clients.iter().count();
         self.log(Level::Info, format!("Terminating with {count} clients"));
         self.stopping = true;
-        match self.alerts.patience() {
-            Some(patience) => self.arm(now.mono + patience, Wake::Drained),
+        match self.alerts.drain_timeout() {
+            Some(timeout) => self.arm(now.mono + timeout, Timer::AlertDrain),
             None => self.exit(),
         }
     }
@@ -278,9 +287,18 @@ impl Executor {
     fn exit(&mut self) {
         self.out.push(Output::Exit { code: 0 });
     }
+
+    fn check_invariants(&self) {
+        debug_assert_eq!(self.timers.len(), self.deadlines.len());
+        debug_assert!(
+            self.running_ops.len() <= self.ops.len(),
+            "a completed action blocks its resource"
+        );
+        self.fencer.check_invariants();
+    }
 }
 
-/// Seconds since 1970, for people.
+/// The wall-clock time in seconds since 1970, as results report it.
 fn seconds(now: Now) -> i64 {
     now.wall.0.div_euclid(1_000_000_000)
 }
@@ -291,12 +309,12 @@ impl Core for Executor {
 
     fn handle(&mut self, now: Now, input: Self::Input) {
         match input {
-            Input::Accepted { conn, service, peer } => self.accepted(conn, &service, peer),
-            Input::Frame { conn, frame } => self.frame(now, conn, &frame),
-            Input::Closed { conn, why } => self.closed(now, conn, &why),
-            Input::Connected { conn, .. } if self.fencer.owns(conn) => self.fencer_connected(),
-            Input::Child { child, event } => self.child(now, child, &event),
-            Input::Unit { id, answer } => self.unit_answered(now, id, answer),
+            Input::Accepted { conn, service, peer } => self.on_accepted(conn, &service, peer),
+            Input::Frame { conn, frame } => self.on_frame(now, conn, &frame),
+            Input::Closed { conn, why } => self.on_closed(now, conn, &why),
+            Input::Connected { conn, .. } if self.fencer.owns(conn) => self.on_fencer_connected(),
+            Input::Child { child, event } => self.on_child(now, child, &event),
+            Input::Unit { id, answer } => self.on_unit_reply(now, id, answer),
             Input::FilesDone { id, outcome } => self.on_files_done(now, id, outcome),
             Input::Stop => self.stop(now),
             Input::Reload => self.out.push(Output::ReopenLogs),
@@ -322,13 +340,15 @@ impl Core for Executor {
             | Input::Refused(_)
             | Input::Links { .. } => {}
         }
+        self.check_invariants();
     }
 
     fn handle_timeout(&mut self, now: Now) {
         if let Some(first) = self.timers.first().copied().filter(|(at, _)| *at <= now.mono) {
             self.disarm(first.1);
-            self.woken(now, first.1);
+            self.on_timer(now, first.1);
         }
+        self.check_invariants();
     }
 
     fn poll_output(&mut self) -> Option<Self::Output> {

@@ -1,37 +1,40 @@
-//! The executor: the one daemon that touches the machine.
+//! The executor, `pacemaker-execd`, as a core: it runs resource agents and alert agents.
 //!
-//! Clients register resources and ask for actions on them; each resource has one
-//! action at a time, in the order asked; recurring actions come again when their
-//! interval has passed since they ended; results go to clients as notifications.
-//! It never decides: what failed is told, not repaired.
+//! Clients register resources and request actions on them. Each resource runs one action at a time,
+//! in the order of the requests. A recurring action repeats when its interval has passed since it
+//! completed. Results reach the clients as notifications. The executor only reports a failure, and
+//! leaves the recovery to the scheduler.
 //!
 //! ```text
 //!   requests ─▶ [Executor] ─▶ replies, notifications
 //!                │  ▲
-//!                │  └── how an agent ended, what the fencer answered
-//!                └────▶ agents to start and to kill, requests to the fencer
+//!                │  └── exits of agents, replies of systemd and the fencer
+//!                └────▶ agents to start or kill, calls to systemd and the fencer
 //! ```
 //!
-//! The core touches no process: it says what to start ([`sansio::edge::Spawn`])
-//! and is told how it ended. [`agents::standard`] knows what each standard of agents
-//! wants and what its exit statuses mean; `docs/spec/executor.md` has the rules.
+//! The core starts no process itself. It outputs a [`sansio::edge::Spawn`], and receives the exit
+//! as an input. [`agents::standard`] defines how each class of agent is called and what its exit
+//! statuses mean. `docs/spec/executor.md` has the requirements.
 //!
-//! Sources: `daemons/execd`, `lib/services` and `lib/lrmd` of Pacemaker 2.1.9 and
-//! 2.1.5, and what Debian's 2.1.5 does when it is asked the same
-//! (`crates/test/compare/src/execd`).
+//! The module [`remoted`] is the core of `pacemaker-remoted`, which wraps an [`Executor`] for a
+//! Pacemaker Remote node.
+//!
+//! Sources: `daemons/execd`, `lib/services` and `lib/lrmd` of Pacemaker 2.1.9 and 2.1.5, and the
+//! replies of Debian's 2.1.5 to the same requests (`crates/test/compare/src/execd`).
 
 mod config;
 mod daemon;
-mod request;
 mod record;
 pub mod remoted;
+mod request;
 mod systemd;
 
 pub use config::Config;
 pub use daemon::Executor;
 
-/// The mutations of the specification.
-pub const MUTANTS: &[&str] = &[
+/// The mutants that the specification defines for the local executor.
+#[cfg(all(test, debug_assertions))]
+const MUTANTS: &[&str] = &[
     "CLAIM-4/remove",
     "CLAIM-4/weaken",
     "EXE-1/remove",

@@ -1,67 +1,101 @@
 //! The requests that arrive on the executor's socket.
 
-use ha_xml::{Document, NodeRef};
-use pcmk_proto::executor::Data;
+use ha_xml::{Document, NodeRef, ParseError};
+use pcmk_proto::executor::{CallOptions, DataElement};
 
-/// A request.
+/// The operation that a request names in `lrmd_op`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RequestKind {
+    RegisterClient,
+    RegisterResource,
+    ResourceInfo,
+    UnregisterResource,
+    Execute,
+    Cancel,
+    /// Tests the connection.
+    Poke,
+    CheckWatchdog,
+    Alert,
+    ListRecurring,
+    ListClaims,
+    /// A message of the IPC proxy, which only pacemaker-remoted supports.
+    ForwardIpc,
+    Unknown,
+}
+
+/// A client's parsed request.
 #[derive(Debug)]
 pub(crate) struct Request {
     doc: Document,
-    /// Number of the call, given by the executor.
+    /// The call ID that the executor has assigned.
     pub(crate) call: i32,
 }
 
 impl Request {
-    /// Reads a text; `call` is its number.
-    pub(crate) fn read(text: &[u8], call: i32) -> Result<Self, String> {
-        let doc = Document::parse(text).map_err(|why| why.to_string())?;
-        Ok(Self { doc, call })
+    pub(crate) fn read(text: &[u8], call: i32) -> Result<Self, ParseError> {
+        Ok(Self { doc: Document::parse(text)?, call })
     }
 
     fn root(&self) -> NodeRef<'_> {
         self.doc.root()
     }
 
-    /// What is wanted.
+    /// The operation's name as the client sent it.
     pub(crate) fn op(&self) -> &str {
         self.root().attr("lrmd_op").unwrap_or_default()
     }
 
-    /// The name that the client gives itself.
+    pub(crate) fn kind(&self) -> RequestKind {
+        match self.op() {
+            "register" => RequestKind::RegisterClient,
+            "lrmd_rsc_register" => RequestKind::RegisterResource,
+            "lrmd_rsc_info" => RequestKind::ResourceInfo,
+            "lrmd_rsc_unregister" => RequestKind::UnregisterResource,
+            "lrmd_rsc_exec" => RequestKind::Execute,
+            "lrmd_rsc_cancel" => RequestKind::Cancel,
+            "lrmd_rsc_poke" => RequestKind::Poke,
+            "lrmd_check" => RequestKind::CheckWatchdog,
+            "lrmd_alert_exec" => RequestKind::Alert,
+            "lrmd_get_recurring" => RequestKind::ListRecurring,
+            "lrmd_get_claims" => RequestKind::ListClaims,
+            "ipc_fwd" => RequestKind::ForwardIpc,
+            _ => RequestKind::Unknown,
+        }
+    }
+
     pub(crate) fn client_name(&self) -> Option<&str> {
         self.root().attr("lrmd_clientname")
     }
 
-    /// An attribute of the request itself.
+    /// An attribute of the root element.
     pub(crate) fn attr(&self, name: &str) -> Option<&str> {
         self.root().attr(name)
     }
 
-    /// Options of the call.
-    pub(crate) fn options(&self) -> i32 {
-        Data::of(self.root()).number("lrmd_callopt")
+    pub(crate) fn options(&self) -> CallOptions {
+        CallOptions::from_bits_retain(DataElement::new(self.root()).number("lrmd_callopt"))
     }
 
-    /// The data about a resource, wherever it stands.
-    pub(crate) fn rsc(&self) -> Option<Data<'_>> {
+    /// The `<lrmd_rsc>` element, at any depth.
+    pub(crate) fn rsc(&self) -> Option<DataElement<'_>> {
         self.find("lrmd_rsc")
     }
 
-    /// The data about an alert.
-    pub(crate) fn alert(&self) -> Option<Data<'_>> {
+    /// The `<lrmd_alert>` element, at any depth.
+    pub(crate) fn alert(&self) -> Option<DataElement<'_>> {
         self.find("lrmd_alert")
     }
 
-    /// The first element of the call's data.
-    pub(crate) fn data(&self) -> Option<Data<'_>> {
+    /// The first element in `<lrmd_calldata>`.
+    pub(crate) fn data(&self) -> Option<DataElement<'_>> {
         let node = self.root().child("lrmd_calldata")?.elements().next()?;
-        Some(Data::of(node))
+        Some(DataElement::new(node))
     }
 
-    fn find(&self, name: &str) -> Option<Data<'_>> {
+    fn find(&self, name: &str) -> Option<DataElement<'_>> {
         let root = self.root();
         let mut all = std::iter::once(root).chain(root.descendants());
-        all.find(|node| node.is_element() && node.is(name)).map(Data::of)
+        all.find(|node| node.is_element() && node.is(name)).map(DataElement::new)
     }
 }
 
@@ -78,7 +112,7 @@ mod tests {
             </lrmd_calldata></lrmd_command>";
         let request = Request::read(text, 7).expect("well formed");
         let rsc = request.rsc().expect("a resource");
-        assert_eq!((request.op(), request.options()), ("lrmd_rsc_exec", 6));
+        assert_eq!((request.op(), request.options().bits()), ("lrmd_rsc_exec", 6));
         assert_eq!(
             (rsc.number("lrmd_timeout"), rsc.milliseconds("lrmd_rsc_interval")),
             (20000, 10000)

@@ -1,7 +1,8 @@
-//! Units of systemd: names, settings, and what their states mean.
+//! The rules for systemd units: their names, their drop-in, and what their states mean for an
+//! action.
 //!
-//! Source: `org.freedesktop.systemd1(5)`, `lib/services/systemd.c` of Pacemaker
-//! 2.1.5 and 2.1.9, and what Debian's 2.1.5 does with the same units.
+//! Sources: `org.freedesktop.systemd1(5)`, `lib/services/systemd.c` of Pacemaker 2.1.5 and 2.1.9,
+//! and the behaviour of Debian's 2.1.5 with the same units.
 
 use std::time::Duration;
 
@@ -10,30 +11,27 @@ use pcmk_types::{Task, ocf};
 use sansio::edge::UnitState;
 use sansio::mutant;
 
-/// Kinds of units that are resources; every other name is that of a service.
-const KINDS: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
-/// How long a service that says nothing of itself must have run before its
-/// start is a success; no longer than a tenth of the action's time.
-const SETTLE: Duration = Duration::from_secs(2);
-/// The longest time between two looks at a unit that changes.
-const LOOK_MAX: Duration = Duration::from_secs(1);
-const LOOK_FIRST: Duration = Duration::from_millis(50);
+/// The unit types that a resource can name. Any other name is a service without its suffix.
+const UNIT_SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
+/// How long a service that does not signal its readiness must stay active before its start
+/// succeeds. [`settle_time`] shortens this for an action with a short timeout.
+const MAX_SETTLE_TIME: Duration = Duration::from_secs(2);
+/// The longest delay between two polls of a unit that is changing state.
+const MAX_POLL_DELAY: Duration = Duration::from_secs(1);
+const FIRST_POLL_DELAY: Duration = Duration::from_millis(50);
 
-/// What an action wants of its unit.
+/// What an action must achieve for its unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Goal {
-    /// To know whether it is active.
+    /// Find out whether the unit is active.
     Status,
-    /// That it is active.
     Start,
-    /// That it is not.
     Stop,
-    /// That it is, after it was not.
     Restart,
 }
 
 impl Goal {
-    /// By the action's name; None: units have no such action.
+    /// The goal of an action, or `None` if units do not support the action.
     pub(crate) fn of(action: &Task) -> Option<Self> {
         match action {
             Task::Monitor | Task::Status => Some(Self::Status),
@@ -45,17 +43,17 @@ impl Goal {
     }
 }
 
-/// The whole name of an agent's unit.
+/// The full name of the unit that a resource's type names.
 pub(crate) fn unit_name(agent: &str) -> String {
-    if KINDS.iter().any(|kind| agent.ends_with(kind)) {
+    if UNIT_SUFFIXES.iter().any(|kind| agent.ends_with(kind)) {
         agent.to_owned()
     } else {
         format!("{agent}.service")
     }
 }
 
-/// Our settings of a unit while the cluster runs it: at a shutdown of the machine
-/// it ends after Pacemaker, and what to do about its failure is the cluster's.
+/// [EXE-15] The drop-in for a unit that the cluster has started. At a system shutdown, it makes
+/// Pacemaker stop before the unit. It also leaves restarts after a failure to the cluster.
 pub(crate) fn drop_in(agent: &str, unit: &str) -> String {
     let mut text = format!(
         "[Unit]\nDescription=Cluster Controlled {agent}\n\
@@ -67,68 +65,72 @@ pub(crate) fn drop_in(agent: &str, unit: &str) -> String {
     text
 }
 
-/// What a look at a unit leads to.
+/// What a unit's state means for the running action.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
-    /// The action has ended.
-    Ended(Outcome),
-    /// Look again: it is not what it will be.
+pub(crate) enum Progress {
+    /// The action has this result.
+    Completed(Outcome),
+    /// The unit is changing state, so poll again.
     Changing,
-    /// Look again when it has been so for a while.
+    /// The service is active, so poll again when [`settle_time`] has passed.
     Settling,
 }
 
-/// [EXE-14] Whether an action on a unit has come to its end: a start when the
-/// unit is active, and has stayed so if nothing but its process says so; a stop
-/// when it is not and nobody changes it any more. That an order was accepted
-/// says neither.
-pub(crate) fn verdict(goal: Goal, state: &UnitState, settled: bool) -> Verdict {
+/// [EXE-14] Decides whether an action on a unit has completed. An accepted job proves nothing.
+///
+/// A start succeeds when the unit is active. If only its process shows that, it must also have
+/// `settled`, that is, stayed active for a while. A stop succeeds when the unit is inactive and has
+/// no pending job.
+pub(crate) fn progress(goal: Goal, state: &UnitState, settled: bool) -> Progress {
     if mutant::active("EXE-14/remove") && goal != Goal::Status {
-        return Verdict::Ended(Outcome::done(ocf::OK));
+        return Progress::Completed(Outcome::done(ocf::OK));
     }
     let is_active = matches!(state.active.as_str(), "active" | "reloading" | "refreshing");
-    let ends = mutant::active("EXE-14/weaken") && goal == Goal::Stop && !is_active;
-    let changes = matches!(state.active.as_str(), "activating" | "deactivating");
-    // A job of a unit that is only looked at may wait for ever: it is not ours.
-    if !ends && (changes || (goal != Goal::Status && state.has_job)) {
-        return Verdict::Changing;
+    let is_taken_as_stopped = mutant::active("EXE-14/weaken") && goal == Goal::Stop && !is_active;
+    let is_changing = matches!(state.active.as_str(), "activating" | "deactivating");
+    // A monitor ignores a pending job, which is not the executor's and may wait indefinitely.
+    if !is_taken_as_stopped && (is_changing || (goal != Goal::Status && state.has_job)) {
+        return Progress::Changing;
     }
     match goal {
-        Goal::Status if is_active => Verdict::Ended(Outcome::done(ocf::OK)),
-        Goal::Status => ended(ocf::NOT_RUNNING, state),
+        Goal::Status if is_active => Progress::Completed(Outcome::done(ocf::OK)),
+        Goal::Status => completed_with_state(ocf::NOT_RUNNING, state),
         Goal::Start | Goal::Restart if is_active && (settled || !may_die_at_once(state)) => {
-            Verdict::Ended(Outcome::done(ocf::OK))
+            Progress::Completed(Outcome::done(ocf::OK))
         }
-        Goal::Start | Goal::Restart if is_active => Verdict::Settling,
-        Goal::Start | Goal::Restart => ended(ocf::UNKNOWN_ERROR, state),
-        Goal::Stop if is_active => Verdict::Changing,
-        Goal::Stop => ended(ocf::OK, state),
+        Goal::Start | Goal::Restart if is_active => Progress::Settling,
+        Goal::Start | Goal::Restart => completed_with_state(ocf::UNKNOWN_ERROR, state),
+        Goal::Stop if is_active => Progress::Changing,
+        Goal::Stop => completed_with_state(ocf::OK, state),
     }
 }
 
-/// The state itself is the reason.
-fn ended(exit: i32, state: &UnitState) -> Verdict {
+/// A result whose exit reason is the unit's state.
+fn completed_with_state(exit: i32, state: &UnitState) -> Progress {
     let reason = (!state.active.is_empty()).then(|| state.active.clone());
-    Verdict::Ended(Outcome { reason, ..Outcome::done(exit) })
+    Progress::Completed(Outcome { reason, ..Outcome::done(exit) })
 }
 
-/// Of services that never say that they are up: being started is all that
-/// systemd knows of them.
+/// Whether this is a service that does not signal its readiness, so that systemd calls it active as
+/// soon as it has started the process.
 fn may_die_at_once(state: &UnitState) -> bool {
     matches!(state.kind.as_str(), "simple" | "exec" | "idle")
 }
 
-/// How long a service must stay active, for an action with so much time.
+/// How long a service must stay active: [`MAX_SETTLE_TIME`], or a tenth of the timeout if that is
+/// less.
 pub(crate) fn settle_time(timeout_ms: i32) -> Duration {
     match u64::try_from(timeout_ms) {
-        Ok(0) | Err(_) => SETTLE,
-        Ok(ms) => SETTLE.min(Duration::from_millis(ms / 10)),
+        Ok(0) | Err(_) => MAX_SETTLE_TIME,
+        Ok(ms) => MAX_SETTLE_TIME.min(Duration::from_millis(ms / 10)),
     }
 }
 
-/// The time before the next look, after so many.
-pub(crate) fn look_again_in(looks: u32) -> Duration {
-    LOOK_FIRST.saturating_mul(1_u32.checked_shl(looks).unwrap_or(u32::MAX)).min(LOOK_MAX)
+/// The delay before the next poll. It doubles with each of the `polls` so far.
+pub(crate) fn poll_delay(polls: u32) -> Duration {
+    FIRST_POLL_DELAY
+        .saturating_mul(1_u32.checked_shl(polls).unwrap_or(u32::MAX))
+        .min(MAX_POLL_DELAY)
 }
 
 #[cfg(test)]
@@ -151,24 +153,24 @@ mod tests {
 
     #[test]
     fn times_between_looks_grow_to_a_second() {
-        let all: Vec<_> = [0, 1, 2, 4, 5, 60].map(|n| look_again_in(n).as_millis()).into();
+        let all: Vec<_> = [0, 1, 2, 4, 5, 60].map(|n| poll_delay(n).as_millis()).into();
         assert_eq!(all, [50, 100, 200, 800, 1000, 1000]);
         assert_eq!(settle_time(100_000).as_millis(), 2000);
         assert_eq!(settle_time(5000).as_millis(), 500);
         assert_eq!(settle_time(0).as_millis(), 2000);
     }
 
-    fn word(goal: Goal, state: &UnitState, settled: bool) -> String {
-        match verdict(goal, state, settled) {
-            Verdict::Ended(outcome) => format!("{}", outcome.exit),
-            Verdict::Changing => "changing".into(),
-            Verdict::Settling => "settling".into(),
+    fn describe(goal: Goal, state: &UnitState, settled: bool) -> String {
+        match progress(goal, state, settled) {
+            Progress::Completed(outcome) => format!("{}", outcome.exit),
+            Progress::Changing => "changing".into(),
+            Progress::Settling => "settling".into(),
         }
     }
 
-    /// Every state under every goal: a look, a start of a simple service before
-    /// and after it has settled, one of a service that tells, a stop.
-    fn truth() {
+    /// Checks each state against a monitor, a start of a simple service before and after it has
+    /// settled, a restart of a notify service, and a stop.
+    fn assert_progress_table() {
         let table = [
             ("active", ["0", "settling", "0", "0", "changing"]),
             ("reloading", ["0", "settling", "0", "0", "changing"]),
@@ -179,27 +181,27 @@ mod tests {
             ("failed", ["7", "1", "1", "1", "0"]),
             ("maintenance", ["7", "1", "1", "1", "0"]),
         ];
-        for (active, wanted) in table {
-            let (simple, tells) = (state(active, "simple", false), state(active, "notify", false));
+        for (active, expected) in table {
+            let (simple, notify) = (state(active, "simple", false), state(active, "notify", false));
             let found = [
-                word(Goal::Status, &simple, false),
-                word(Goal::Start, &simple, false),
-                word(Goal::Start, &simple, true),
-                word(Goal::Restart, &tells, false),
-                word(Goal::Stop, &simple, false),
+                describe(Goal::Status, &simple, false),
+                describe(Goal::Start, &simple, false),
+                describe(Goal::Start, &simple, true),
+                describe(Goal::Restart, &notify, false),
+                describe(Goal::Stop, &simple, false),
             ];
-            assert_eq!(found, wanted, "{active}");
+            assert_eq!(found, expected, "{active}");
         }
-        // An order that waits is not carried out, whatever the unit is.
-        let waits = state("inactive", "simple", true);
-        assert_eq!(word(Goal::Start, &waits, true), "changing");
-        assert_eq!(word(Goal::Stop, &waits, true), "changing");
-        assert_eq!(word(Goal::Status, &waits, true), "7");
+        // While a job is pending, a start or stop is incomplete in any state.
+        let with_job = state("inactive", "simple", true);
+        assert_eq!(describe(Goal::Start, &with_job, true), "changing");
+        assert_eq!(describe(Goal::Stop, &with_job, true), "changing");
+        assert_eq!(describe(Goal::Status, &with_job, true), "7");
     }
 
     #[test]
     fn an_accepted_order_is_not_its_end() {
-        truth();
+        assert_progress_table();
     }
 
     #[cfg(debug_assertions)]
@@ -207,7 +209,7 @@ mod tests {
     fn ends_that_are_none_are_found() {
         for mutant in ["EXE-14/remove", "EXE-14/weaken"] {
             sansio::mutant::set(Some(mutant));
-            let found = std::panic::catch_unwind(truth).is_err();
+            let found = std::panic::catch_unwind(assert_progress_table).is_err();
             sansio::mutant::set(None);
             assert!(found, "{mutant} survives");
         }

@@ -5,12 +5,10 @@
 //!
 //! Source: `lib/common/ipc_attrd.c` of Pacemaker 2.1.5 and 2.1.9.
 
-use std::fmt;
-
 use ha_xml::NodeRef;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
-use crate::xml::{Attribute, Text, is_storable};
+use crate::xml::{Attribute, XmlBuilder, is_storable};
 
 /// The name of the attribute manager's IPC service.
 pub const SERVICE: &str = "attrd";
@@ -43,7 +41,6 @@ pub enum UpdateKind {
 /// A change of a transient node attribute.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Update<'a> {
-    /// What changes.
     pub kind: UpdateKind,
     /// The node, by default the local one.
     pub node: Option<&'a str>,
@@ -69,12 +66,11 @@ pub struct Update<'a> {
 
 /// The failures to clear. A field that is `None` matches all.
 #[derive(Clone, Copy, Debug, Default)]
+#[deprecated = "later:Failures=FailureFilter"]
 pub struct Failures<'a> {
-    /// The node.
     pub node: Option<&'a str>,
     /// Whether the node is a Pacemaker Remote node.
     pub is_remote: bool,
-    /// The resource's ID.
     pub rsc: Option<&'a str>,
     /// The action's name.
     pub operation: Option<&'a str>,
@@ -119,9 +115,10 @@ impl<'a> Request<'a> {
         if sender != Sender::Controller {
             attributes.retain(|(_, value)| value.is_some_and(is_storable));
         }
-        let mut text = Text::with(element, &[("t", Some(SERVICE)), ("src", Some(source))]);
-        text.set_all(text.root(), &attributes);
-        text.to_xml()
+        let mut xml =
+            XmlBuilder::with_attrs(element, &[("t", Some(SERVICE)), ("src", Some(source))]);
+        xml.set_all(xml.root(), &attributes);
+        xml.to_xml()
     }
 
     fn attributes(self) -> Vec<Attribute<'a>> {
@@ -171,7 +168,9 @@ impl UpdateKind {
 }
 
 /// Why the attribute manager did not complete a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.code().text())]
+#[deprecated = "later:Refusal=RequestError"]
 pub enum Refusal {
     /// The client's user may not make the change.
     NotPermitted,
@@ -200,14 +199,6 @@ impl Refusal {
         })
     }
 }
-
-impl fmt::Display for Refusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.code().text())
-    }
-}
-
-impl std::error::Error for Refusal {}
 
 /// Turns an acknowledgement into a result.
 ///

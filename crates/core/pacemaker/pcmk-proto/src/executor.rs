@@ -9,7 +9,7 @@ mod data;
 mod incoming;
 mod request;
 
-pub use data::Data;
+pub use data::DataElement;
 pub use incoming::{ActionResult, RegisteredAgent, Reply};
 pub use request::{Action, Request, registration};
 
@@ -24,15 +24,20 @@ pub const WANTS_CLAIMS: &str = "lrmd_wants_claims";
 pub const HAS_CLAIMS: &str = "lrmd_has_claims";
 /// In a remote node's shutdown request: the node has failed the check of its watchdog.
 pub const LACKS_WATCHDOG: &str = "lrmd_lacks_watchdog";
-/// Marks [`Request::Refresh`]. Upstream's executor takes that request for an unregistration.
+/// Marks [`Request::Refresh`]. Upstream's executor treats that request as an unregistration.
 pub const IS_REFRESH: &str = "lrmd_is_refresh";
 
-/// The bits of `lrmd_callopt`.
-pub mod options {
-    /// Only the client that made the request is notified.
-    pub const ORIGINATOR_ONLY: i32 = 1 << 1;
-    /// A recurring action's result is reported only when it changes.
-    pub const CHANGES_ONLY: i32 = 1 << 2;
-    /// The resource's recurring actions end when their client disconnects.
-    pub const DROP_RECURRING: i32 = 0b11;
+bitflags::bitflags! {
+    /// The bits of `lrmd_callopt`. Unknown bits are kept.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    pub struct CallOptions: i32 {
+        /// Only the client that made the request is notified.
+        const ORIGINATOR_ONLY = 1 << 1;
+        /// A recurring action's result is reported only when it changes.
+        const CHANGES_ONLY = 1 << 2;
+        /// In a registration: the resource's recurring actions are cancelled when their client
+        /// disconnects. Both bits must be set.
+        const DROP_RECURRING = 0b11;
+        const _ = !0;
+    }
 }

@@ -2,22 +2,23 @@
 //!
 //! A client sends a [`registration`] and then [`Request`]s. A request with [`options::SYNC`] is
 //! answered by a response, and any other by an event with its call ID. [`Incoming`] reads both, and
-//! the notifications of a [`subscription`]. The fencer itself uses [`Message`] and [`Verdict`] too.
+//! the notifications of a [`subscription`]. [`Message`] and [`ActionResult`] are shared with the
+//! fencer itself.
 //!
 //! Sources: `lib/fencing` of Pacemaker 2.1.5 and 2.1.9, and Debian's fencer as observed.
 
+mod action_result;
 mod incoming;
 mod message;
 mod request;
 mod result;
-mod action_result;
 mod watchdogs;
 
+pub use action_result::Verdict;
 pub use incoming::{EventKind, FenceEvent, HistoryEntry, HistoryState, Incoming};
 pub use message::{Message, integer};
 pub use request::{Command, Fencing, LevelTarget, Request, Sender, registration, subscription};
 pub use result::FenceResult;
-pub use action_result::Verdict;
 pub use watchdogs::WatchdogReport;
 
 /// Systole's attribute of a fencing result: the milliseconds since the operation began.
@@ -34,22 +35,24 @@ pub const NOTIFY_DISCONNECT: &str = "st_notify_disconnect";
 /// The name of the fencer's IPC service and of its process group.
 pub const SERVICE: &str = "stonith-ng";
 
-/// Options of a request (`enum stonith_call_options`).
+/// The bits of `st_callopt`, as in upstream's `enum stonith_call_options`.
 pub mod options {
     /// The target may fence itself.
     pub const SELF_FENCING: i32 = 1 << 1;
-    /// Somebody has seen that the target is off.
+    /// An administrator confirms that the target is down, so no device is used.
+    #[deprecated = "later:CONFIRMED=MANUAL_ACK"]
     pub const CONFIRMED: i32 = 1 << 3;
-    /// Nobody waits for a reply.
+    /// The client wants no reply.
     pub const NO_REPLY: i32 = 1 << 4;
-    /// A fencing topology decides.
+    /// The target is fenced according to its fencing topology.
     pub const TOPOLOGY: i32 = 1 << 6;
-    /// The target is the number of a node.
+    /// The target is given as a node ID instead of a name.
+    #[deprecated = "later:NUMBER=TARGET_IS_NODE_ID"]
     pub const NUMBER: i32 = 1 << 9;
-    /// The client waits for the response.
+    /// The client waits for an IPC response instead of an event.
     pub const SYNC: i32 = 1 << 12;
-    /// Of the history: forget.
+    /// In a history request: delete the entries.
     pub const CLEANUP: i32 = 1 << 19;
-    /// Of the history: share with peers.
+    /// In a history request: send the history to the peers.
     pub const BROADCAST: i32 = 1 << 20;
 }

@@ -5,20 +5,19 @@ use ha_xml::{Document, EditError, Form, NodeId, NodeRef};
 /// An attribute's name, and its value if it is to be set.
 pub(crate) type Attribute<'a> = (&'a str, Option<&'a str>);
 
-/// An XML document under construction.
+/// An XML message under construction. Its methods cannot fail: they drop what XML cannot hold.
 #[derive(Debug)]
-pub struct Text {
+pub struct XmlBuilder {
     doc: Document,
 }
 
-impl Text {
-    /// With this root; names are the program's own, so they are XML's.
+impl XmlBuilder {
+    /// Creates a document with only a root element. An invalid name is replaced with `invalid`.
     pub fn new(root: &str) -> Self {
         let doc = Document::new(root).or_else(|_| Document::new("invalid"));
         Self { doc: doc.expect("a name of XML") }
     }
 
-    /// The root.
     pub fn root(&self) -> NodeId {
         self.doc.root().id()
     }
@@ -26,26 +25,26 @@ impl Text {
     /// Sets an attribute of the root.
     pub fn set(&mut self, name: &str, value: &str) -> &mut Self {
         let root = self.root();
-        self.set_of(root, name, value);
+        self.set_on(root, name, value);
         self
     }
 
-    /// Sets one that may be missing.
-    pub fn set_some(&mut self, name: &str, value: Option<&str>) -> &mut Self {
+    /// Sets an attribute of the root, unless `value` is `None`.
+    pub fn set_opt(&mut self, name: &str, value: Option<&str>) -> &mut Self {
         if let Some(value) = value {
             self.set(name, value);
         }
         self
     }
 
-    /// Sets a number.
-    pub fn number(&mut self, name: &str, value: impl Into<i64>) -> &mut Self {
+    /// Sets an integer attribute of the root.
+    pub fn set_number(&mut self, name: &str, value: impl Into<i64>) -> &mut Self {
         self.set(name, &value.into().to_string())
     }
 
-    /// Sets an attribute of an element. What XML cannot hold is left out of the
-    /// value: a client could not read the rest either.
-    pub fn set_of(&mut self, node: NodeId, name: &str, value: &str) {
+    /// Sets an attribute of `node`. Characters that XML cannot hold are dropped from the value,
+    /// because the recipient could not parse a message that contained them.
+    pub fn set_on(&mut self, node: NodeId, name: &str, value: &str) {
         set_lossy(&mut self.doc, node, name, value);
     }
 
@@ -53,20 +52,20 @@ impl Text {
     pub(crate) fn set_all(&mut self, node: NodeId, attributes: &[Attribute<'_>]) {
         for (name, value) in attributes {
             if let Some(value) = value {
-                self.set_of(node, name, value);
+                self.set_on(node, name, value);
             }
         }
     }
 
     /// A message whose root has the attributes that have a value.
-    pub(crate) fn with(root: &str, attributes: &[Attribute<'_>]) -> Self {
-        let mut text = Self::new(root);
-        text.set_all(text.root(), attributes);
-        text
+    pub(crate) fn with_attrs(root: &str, attributes: &[Attribute<'_>]) -> Self {
+        let mut xml = Self::new(root);
+        xml.set_all(xml.root(), attributes);
+        xml
     }
 
     /// Appends a copy of an element, unless it is nested too deeply.
-    pub(crate) fn copy(&mut self, parent: NodeId, node: NodeRef<'_>) {
+    pub(crate) fn append_copy(&mut self, parent: NodeId, node: NodeRef<'_>) {
         let _ = self.doc.insert_copy(parent, None, node);
     }
 
@@ -75,28 +74,28 @@ impl Text {
         self.doc.to_text(Form::UNFORMATTED)
     }
 
-    /// A new element.
-    pub fn add(&mut self, parent: NodeId, name: &str) -> NodeId {
+    /// Appends an element. If that fails, it returns `parent`.
+    pub fn add_element(&mut self, parent: NodeId, name: &str) -> NodeId {
         self.doc.add_element(parent, name).unwrap_or(parent)
     }
 
-    /// Parameters as `attributes`, in elements where XML has no room for a name.
-    pub fn parameters(&mut self, parent: NodeId, parameters: &[(String, String)]) {
-        let list = self.add(parent, "attributes");
+    /// Appends an `<attributes>` element with agent parameters. A parameter whose name is not a
+    /// valid attribute name becomes a `<param>` child.
+    pub fn add_parameters(&mut self, parent: NodeId, parameters: &[(String, String)]) {
+        let list = self.add_element(parent, "attributes");
         for (name, value) in parameters {
-            let is_plain = name.starts_with(|c: char| !c.is_ascii_digit());
+            let starts_like_name = name.starts_with(|c: char| !c.is_ascii_digit());
             let set = |doc: &mut Document| doc.set_attr(list, name, value);
-            if is_plain && !matches!(set(&mut self.doc), Err(EditError::InvalidName(_))) {
-                self.set_of(list, name, value);
+            if starts_like_name && !matches!(set(&mut self.doc), Err(EditError::InvalidName(_))) {
+                self.set_on(list, name, value);
                 continue;
             }
-            let param = self.add(list, "param");
-            self.set_of(param, "name", name);
-            self.set_of(param, "value", value);
+            let param = self.add_element(list, "param");
+            self.set_on(param, "name", name);
+            self.set_on(param, "value", value);
         }
     }
 
-    /// What it is so far.
     pub fn document(&self) -> &Document {
         &self.doc
     }
@@ -106,26 +105,25 @@ impl Text {
         &mut self.doc
     }
 
-    /// As a document, to go on with.
     pub fn into_document(self) -> Document {
         self.doc
     }
 
-    /// As it is sent.
-    pub fn bytes(&self) -> Vec<u8> {
+    /// The unformatted XML, for sending.
+    pub fn to_bytes(&self) -> Vec<u8> {
         self.to_xml().into_bytes()
     }
 }
 
 /// Whether XML can hold every character of a value.
 pub fn is_storable(value: &str) -> bool {
-    value.chars().all(is_xml)
+    value.chars().all(is_xml_char)
 }
 
 /// Sets an attribute, without the characters that XML cannot hold.
 pub(crate) fn set_lossy(doc: &mut Document, node: NodeId, name: &str, value: &str) {
     if let Err(EditError::InvalidCharacter(_)) = doc.set_attr(node, name, value) {
-        let clean: String = value.chars().filter(|c| is_xml(*c)).collect();
+        let clean: String = value.chars().filter(|c| is_xml_char(*c)).collect();
         let _ = doc.set_attr(node, name, &clean);
     }
 }
@@ -140,7 +138,7 @@ pub(crate) fn subtree(node: NodeRef<'_>) -> impl Iterator<Item = NodeRef<'_>> {
     std::iter::once(node).chain(node.descendants()).filter(|node| node.is_element())
 }
 
-fn is_xml(c: char) -> bool {
+fn is_xml_char(c: char) -> bool {
     matches!(c, '\t' | '\n' | '\r') || (c >= ' ' && !matches!(c, '\u{fffe}' | '\u{ffff}'))
 }
 
@@ -150,12 +148,12 @@ mod tests {
 
     #[test]
     fn what_xml_cannot_hold_is_left_out() {
-        let mut text = Text::new("a");
-        text.set("b", "x\u{1}y").number("c", 4);
-        let root = text.root();
-        text.parameters(root, &[("1st".into(), "2".into()), ("n".into(), "<".into())]);
-        let wanted = "<a b=\"xy\" c=\"4\"><attributes n=\"&lt;\"><param name=\"1st\" value=\"2\"/>\
+        let mut xml = XmlBuilder::new("a");
+        xml.set("b", "x\u{1}y").set_number("c", 4);
+        let root = xml.root();
+        xml.add_parameters(root, &[("1st".into(), "2".into()), ("n".into(), "<".into())]);
+        let expected = "<a b=\"xy\" c=\"4\"><attributes n=\"&lt;\"><param name=\"1st\" value=\"2\"/>\
                       </attributes></a>";
-        assert_eq!(String::from_utf8(text.bytes()).as_deref(), Ok(wanted));
+        assert_eq!(String::from_utf8(xml.to_bytes()).as_deref(), Ok(expected));
     }
 }

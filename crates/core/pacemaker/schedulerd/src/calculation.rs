@@ -1,4 +1,4 @@
-//! One calculation: from a request to its reply, the saved input and the log.
+//! One scheduler run: turns a request into the reply, the input to save and the log lines.
 
 use ha_xml::{Document, EditError, NodeRef, digest};
 use pcmk_types::FeatureSet;
@@ -9,30 +9,31 @@ use scheduler::{Plan, Telling};
 use schema::Version;
 use status::{Planned, Show};
 
-use crate::reply::{Reply, Verdict};
+use crate::reply::{Reply, ReplySummary};
 use crate::{InputEncoder, Series, compression};
 
-/// The language that documents have at least.
-const OLDEST_USABLE: Version = Version::new(3, 0);
-/// Lines about resources that are logged of one transition.
-const MOST_LINES: usize = 10_000;
+/// A CIB with an older schema is upgraded before it is used.
+const OLDEST_USABLE_SCHEMA: Version = Version::new(3, 0);
+/// The limit on the resource changes that are logged for one transition.
+const MAX_LOGGED_CHANGES: usize = 10_000;
 
-/// A request with what the daemon knows when it is its turn.
+/// A `pe_calc` request, with the daemon's state at the time when its calculation starts.
 #[derive(Clone, Debug)]
 pub struct Calculation {
-    /// The whole request.
+    /// The whole request message, including the CIB.
     pub request: Document,
-    /// The number that the transition gets.
+    /// How many graphs this daemon has produced, which determines the transition number.
     pub transition: u32,
-    /// Seconds since the epoch.
+    /// The time of the calculation, in seconds since the epoch.
     pub now: i64,
     /// How far local time is east of UTC, in seconds.
     pub utc_offset_s: i32,
-    /// The next number of each series.
+    /// The next file number of each series, by [`Series::index`].
+    #[deprecated = "next=next_numbers"]
     pub next: [u32; 3],
-    /// The digest of the input before this one, and the file in which that was kept.
-    pub before: Option<(String, Option<String>)>,
-    /// Which warnings have been told ([`Reports::said`]).
+    pub last_input: Option<LastInput>,
+    /// The warnings that are logged only once and have been logged, as the bit set of [`Reports`].
+    #[deprecated = "said=warned_once"]
     pub said: u32,
     /// The matcher for `rsc-pattern`.
     pub patterns: &'static dyn Patterns,
@@ -45,129 +46,150 @@ impl PartialEq for Calculation {
         let plain =
             |this: &Self| (this.transition, this.now, this.utc_offset_s, this.next, this.said);
         plain(self) == plain(other)
-            && self.before == other.before
+            && self.last_input == other.last_input
             && self.request.same_as(&other.request)
     }
 }
 
-/// What came of a calculation.
+/// The result of a [`Calculation`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Outcome {
-    /// The reply's text; none where the request cannot be answered.
+pub struct CalculationResult {
+    /// The reply's XML, or `None` if the request cannot be answered.
     pub reply: Option<Vec<u8>>,
-    /// A graph has been made, and its number is used.
-    pub counted: bool,
-    /// The digest of the input, and the file in which it is kept.
-    pub seen: Option<(String, Option<String>)>,
-    /// Set if the input is to be saved: the series, its number of files, and for a small input the
-    /// file's content.
-    pub keep: Option<(Series, i32, Option<Vec<u8>>)>,
-    /// Which warnings have been told by now.
+    /// Whether the scheduler has run and used a transition number. An unusable CIB uses none.
+    pub has_run: bool,
+    /// What the next calculation compares its input with.
+    pub last_input: Option<LastInput>,
+    /// Set if the input must be saved.
+    pub to_save: Option<InputToSave>,
+    /// The updated [`Calculation::warned_once`].
+    #[deprecated = "said=warned_once"]
     pub said: u32,
-    /// For the log, in this order.
+    /// The lines to log, in order.
     pub log: Vec<(Level, String)>,
 }
 
-/// What was found out about an input.
-struct Found {
+/// The latest usable input. [SCHEDD-4] An identical input is not saved again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LastInput {
+    pub digest: String,
+    /// The file that the latest reply has named, unless saving was disabled.
+    pub path: Option<String>,
+}
+
+/// An input that the daemon must save.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InputToSave {
+    pub series: Series,
+    /// The number of files after which the series wraps. A negative value means no limit.
+    pub max_files: i32,
+    /// The file's content, or `None` for a large input, which is compressed after the reply.
+    pub content: Option<Vec<u8>>,
+}
+
+/// What the scheduler made of a CIB.
+struct SchedulerRun {
     reply: Reply,
     reports: Vec<Report>,
+    #[deprecated = "said=warned_once"]
     said: u32,
-    /// Options of the series, where there was a cluster to read them from.
-    maxima: [i32; 3],
-    /// What happens, line by line.
+    /// The configured file limit of each series, or the defaults if the CIB was unusable.
+    max_files: [i32; 3],
+    /// The log lines about the scheduled actions.
     actions: Vec<String>,
-    counted: bool,
+    has_run: bool,
 }
 
 impl Calculation {
-    pub(crate) fn run(&self) -> Outcome {
-        self.outcome().unwrap_or_else(|why| Outcome {
-            seen: self.before.clone(),
+    pub(crate) fn run(&self) -> CalculationResult {
+        self.outcome().unwrap_or_else(|why| CalculationResult {
+            last_input: self.last_input.clone(),
             said: self.said,
             log: vec![(
                 Level::Error,
                 format!("Could not build the reply to a scheduler request: {why}"),
             )],
-            ..Outcome::default()
+            ..CalculationResult::default()
         })
     }
 
-    fn outcome(&self) -> Result<Outcome, EditError> {
-        let Some(cib) = input(self.request.root()) else {
-            return Ok(Outcome {
-                seen: self.before.clone(),
+    fn outcome(&self) -> Result<CalculationResult, EditError> {
+        let Some(cib) = request_cib(self.request.root()) else {
+            return Ok(CalculationResult {
+                last_input: self.last_input.clone(),
                 said: self.said,
                 log: vec![(
                     Level::Warning,
                     "Ignoring a scheduler request that contains no CIB".into(),
                 )],
-                ..Outcome::default()
+                ..CalculationResult::default()
             });
         };
         let cib = Document::from_node(cib);
         let digest = digest::v2(cib.root(), ha_xml::Escaping::default()).to_string();
-        let found = self.plan(&cib)?;
-        let have = |kind| found.reports.iter().any(|report| report.kind == kind);
-        let mut verdict = Verdict {
+        let run = self.plan(&cib)?;
+        let has_report = |kind| run.reports.iter().any(|report| report.kind == kind);
+        let mut summary = ReplySummary {
             file: None,
-            errors: have(Kind::Error),
-            warnings: have(Kind::Warning),
-            config_errors: have(Kind::ConfigError),
-            config_warnings: have(Kind::ConfigWarning),
+            errors: has_report(Kind::Error),
+            warnings: has_report(Kind::Warning),
+            config_errors: has_report(Kind::ConfigError),
+            config_warnings: has_report(Kind::ConfigWarning),
         };
-        let series = if verdict.errors || verdict.config_errors {
+        let series = if summary.errors || summary.config_errors {
             Series::Error
-        } else if verdict.warnings || verdict.config_warnings {
+        } else if summary.warnings || summary.config_warnings {
             Series::Warning
         } else {
             Series::Input
         };
-        let max = found.maxima[series.at()];
-        let same =
-            self.before.as_ref().is_some_and(|(before, _)| found.counted && *before == digest);
-        verdict.file = match &self.before {
+        let max = run.max_files[series.at()];
+        let is_unchanged =
+            self.last_input.as_ref().is_some_and(|last| run.has_run && last.digest == digest);
+        summary.file = match &self.last_input {
             _ if max == 0 => None,
-            Some((_, file)) if same => file.clone(),
+            Some(last) if is_unchanged => last.path.clone(),
             _ => Some(series.path(self.next[series.at()])),
         };
-        let mut log = lines(&found);
+        let mut log = log_lines(&run);
         let number =
-            if found.counted { self.number(level_of(cib.root())) } else { self.transition };
-        log.extend(Self::conclusion(&verdict, number, same, max));
-        let keep = (max != 0 && !same).then(|| {
+            if run.has_run { self.number(feature_set_of(cib.root())) } else { self.transition };
+        log.extend(Self::summary_lines(&summary, number, is_unchanged, max));
+        let to_save = (max != 0 && !is_unchanged).then(|| {
             let is_small = compression::is_small(cib.root());
-            (series, max, is_small.then(|| (self.encode)(cib, self.now)))
+            let content = is_small.then(|| (self.encode)(cib, self.now));
+            InputToSave { series, max_files: max, content }
         });
-        let digest = match &self.before {
-            // An input that cannot be read is no other than the one before.
-            Some((before, _)) if !found.counted => Some(before.clone()),
-            None if !found.counted => None,
+        let digest = match &self.last_input {
+            // An unusable CIB leaves the previous digest in place.
+            Some(last) if !run.has_run => Some(last.digest.clone()),
+            None if !run.has_run => None,
             _ => Some(digest),
         };
-        Ok(Outcome {
-            seen: digest.map(|digest| (digest, verdict.file.clone())),
-            reply: Some(found.reply.text(&verdict)?),
-            counted: found.counted,
-            keep,
-            said: found.said,
+        Ok(CalculationResult {
+            last_input: digest.map(|digest| LastInput { digest, path: summary.file.clone() }),
+            reply: Some(run.reply.text(&summary)?),
+            has_run: run.has_run,
+            to_save,
+            said: run.said,
             log,
         })
     }
 
-    /// The sentences by which a transition is found again in logs.
-    fn conclusion(verdict: &Verdict, number: u32, same: bool, max: i32) -> Vec<(Level, String)> {
-        let (level, how) = if verdict.errors || verdict.config_errors {
+    /// The `Calculated transition` line, which administrators search for, and the notes that follow
+    /// it.
+    fn summary_lines(summary: &ReplySummary, number: u32, is_unchanged: bool, max: i32) -> Vec<(Level, String)> {
+        let (level, severity) = if summary.errors || summary.config_errors {
             (Level::Error, " (with errors)")
-        } else if verdict.warnings || verdict.config_warnings {
+        } else if summary.warnings || summary.config_warnings {
             (Level::Warning, " (with warnings)")
         } else {
             (Level::Notice, "")
         };
-        let place = verdict.file.as_ref().map(|file| format!(", saving inputs in {file}"));
-        let place = place.unwrap_or_default();
-        let mut lines = vec![(level, format!("Calculated transition {number}{how}{place}"))];
-        if verdict.config_errors {
+        let location = summary.file.as_ref().map(|file| format!(", saving inputs in {file}"));
+        let location = location.unwrap_or_default();
+        let mut lines = vec![(level, format!("Calculated transition {number}{severity}{location}"))];
+        if summary.config_errors {
             let text = "Configuration errors found during scheduler processing,  please run \
                         \"crm_verify -L\" to identify issues";
             lines.push((Level::Notice, text.into()));
@@ -175,24 +197,25 @@ impl Calculation {
         if max == 0 {
             let text = "Not saving input to disk (disabled by configuration)";
             lines.push((Level::Debug, text.into()));
-        } else if same {
+        } else if is_unchanged {
             let text = "Input has not changed since last time, not saving to disk";
             lines.push((Level::Info, text.into()));
         }
         lines
     }
 
-    /// The transition's number in the graph. Pacemaker 3's controller takes 0 for "none".
+    /// The transition's number in the graph. Pacemaker 3's controller treats 0 as "none".
     fn number(&self, feature_set: FeatureSet) -> u32 {
         self.transition.saturating_add(feature_set.has_pacemaker_3_graph().into())
     }
 
-    fn plan(&self, cib: &Document) -> Result<Found, EditError> {
+    /// Upgrades and unpacks the CIB, runs the scheduler, and adds the graph to the reply.
+    fn plan(&self, cib: &Document) -> Result<SchedulerRun, EditError> {
         let reports = Reports::after(self.said);
-        let level = level_of(cib.root());
-        let mut reply = Reply::to(self.request.root(), &level.to_string())?;
+        let feature_set = feature_set_of(cib.root());
+        let mut reply = Reply::to(self.request.root(), &feature_set.to_string())?;
         let mut cib = cib.snapshot();
-        let usable = make_usable(&mut cib, &reports);
+        let usable = upgrade_if_needed(&mut cib, &reports);
         let view = View {
             now: self.now,
             utc_offset_s: self.utc_offset_s,
@@ -214,77 +237,76 @@ impl Calculation {
                         FeatureSet::HIGHEST
                     ),
                 );
-                return without_plan(reply, &reports);
+                return empty_run(reply, &reports);
             }
-            None => return without_plan(reply, &reports),
+            None => return empty_run(reply, &reports),
         };
         let mut all = reports.list();
         let mut cluster = cluster;
-        cluster.feature_set = level;
+        cluster.feature_set = feature_set;
         log_resources(&cluster);
         let mut plan = Plan::make(cluster, Telling::default());
-        let actions = told(&mut plan);
-        let (document, place) = reply.place();
-        plan.graph().write_into(document, place)?;
-        let graph = document.node(place).child("transition_graph").map(NodeRef::id);
+        let actions = action_lines(&mut plan);
+        let (document, parent) = reply.graph_parent();
+        plan.graph().write_into(document, parent)?;
+        let graph = document.node(parent).child("transition_graph").map(NodeRef::id);
         if let Some(graph) = graph {
-            document.set_attr(graph, "transition_id", &self.number(level).to_string())?;
+            document.set_attr(graph, "transition_id", &self.number(feature_set).to_string())?;
         }
         let cluster = plan.cluster();
         all.extend(cluster.reports.list());
-        let maxima =
+        let max_files =
             Series::ALL.map(|series| series.max_files(Some(cluster.options.raw(series.option()))));
         let said = cluster.reports.said();
-        Ok(Found { reply, reports: all, said, maxima, actions, counted: true })
+        Ok(SchedulerRun { reply, reports: all, said, max_files, actions, has_run: true })
     }
 }
 
-/// The answer where nothing can be planned: nothing is to be done.
-fn without_plan(mut reply: Reply, reports: &Reports) -> Result<Found, EditError> {
+/// [SCHEDD-7] The result for an unusable CIB: an empty graph.
+fn empty_run(mut reply: Reply, reports: &Reports) -> Result<SchedulerRun, EditError> {
     reply.empty_graph()?;
-    Ok(Found {
+    Ok(SchedulerRun {
         reply,
         reports: reports.list(),
         said: reports.said(),
-        maxima: Series::ALL.map(Series::default_max),
+        max_files: Series::ALL.map(Series::default_max),
         actions: Vec::new(),
-        counted: false,
+        has_run: false,
     })
 }
 
 /// The CIB in a request.
-pub(crate) fn input(request: NodeRef<'_>) -> Option<NodeRef<'_>> {
+pub(crate) fn request_cib(request: NodeRef<'_>) -> Option<NodeRef<'_>> {
     request.child("crm_xml")?.elements().next()
 }
 
-/// The feature set that the cluster has, within what is spoken here.
-fn level_of(cib: NodeRef<'_>) -> FeatureSet {
+/// [SCHEDD-6] The CIB's feature set, limited to the supported range.
+fn feature_set_of(cib: NodeRef<'_>) -> FeatureSet {
     let stated = cib.attr("crm_feature_set").map(FeatureSet::parse);
     stated.unwrap_or_default().clamp(FeatureSet::LOWEST, FeatureSet::HIGHEST)
 }
 
-/// Brings an old CIB to the language of today, where it is too old; says whether it can
-/// be used.
-fn make_usable(cib: &mut Document, reports: &Reports) -> bool {
-    const PLACE: &str = "cli_config_update";
+/// Upgrades the CIB in memory if its schema is too old. Returns whether the CIB is usable.
+fn upgrade_if_needed(cib: &mut Document, reports: &Reports) -> bool {
+    const FUNCTION: &str = "cli_config_update";
     let named = cib.root().attr("validate-with").map(str::to_owned);
     reports.deprecated_schema(named.as_deref());
     let version = named.as_deref().and_then(Version::named);
-    let is_other = named
+    let needs_no_upgrade = named
         .as_deref()
         .is_some_and(|name| schema::disables_validation(name) || name == "pacemaker-next");
-    if is_other || version.is_some_and(|version| version >= OLDEST_USABLE) {
+    if needs_no_upgrade || version.is_some_and(|version| version >= OLDEST_USABLE_SCHEMA) {
         return true;
     }
     let newest = Version::V3_10;
     let claimed = named.as_deref().unwrap_or("no");
-    let oldest = OLDEST_USABLE.name();
+    let oldest = OLDEST_USABLE_SCHEMA.name();
     let unnamed = named.is_none().then(|| cib.snapshot());
     let why = match schema::upgrade(cib, newest) {
-        Ok(upgraded) if upgraded.to.is_some_and(|to| to >= OLDEST_USABLE) => {
+        Ok(upgraded) if upgraded.to.is_some_and(|to| to >= OLDEST_USABLE_SCHEMA) => {
             if let Some(to) = upgraded.to.filter(|to| *to < newest) {
                 reports.config_warning(
-                    PLACE,
+                    FUNCTION,
                     format!(
                         "Configuration with {claimed} schema was internally upgraded to \
                          acceptable (but not most recent) {}",
@@ -311,7 +333,7 @@ fn make_usable(cib: &mut Document, reports: &Reports) -> bool {
     let text = format!(
         "Cannot upgrade configuration (claiming {claimed} schema) to at least {oldest} because {why}"
     );
-    reports.config_error(PLACE, text);
+    reports.config_error(FUNCTION, text);
     false
 }
 
@@ -333,8 +355,8 @@ fn log_resources(cluster: &Cluster) {
     }
 }
 
-/// What happens to nodes and resources, line by line.
-fn told(plan: &mut Plan) -> Vec<String> {
+/// The log lines about the scheduled changes of nodes and resources.
+fn action_lines(plan: &mut Plan) -> Vec<String> {
     let mut lines: Vec<String> = plan
         .node_changes()
         .into_iter()
@@ -348,7 +370,7 @@ fn told(plan: &mut Plan) -> Vec<String> {
     let name = |node: Option<NodeIdx>| node.map(|node| &*cluster[node].name);
     let planned: Vec<Planned<'_>> = changes
         .iter()
-        .take(MOST_LINES)
+        .take(MAX_LOGGED_CHANGES)
         .map(|change| Planned {
             change: change.change,
             resource: &cluster[change.rsc].id,
@@ -367,15 +389,15 @@ fn told(plan: &mut Plan) -> Vec<String> {
     lines
 }
 
-/// What was found, for the log.
-fn lines(found: &Found) -> Vec<(Level, String)> {
+/// The scheduler's reports and the scheduled actions, with their log levels.
+fn log_lines(run: &SchedulerRun) -> Vec<(Level, String)> {
     let level = |kind| match kind {
         Kind::ConfigError | Kind::Error | Kind::Complaint => Level::Error,
         Kind::ConfigWarning | Kind::Warning | Kind::Remark => Level::Warning,
         Kind::Notice => Level::Notice,
         Kind::Info => Level::Info,
     };
-    let reports = found.reports.iter().map(|report| (level(report.kind), report.text.clone()));
-    let actions = found.actions.iter().map(|line| (Level::Notice, line.clone()));
+    let reports = run.reports.iter().map(|report| (level(report.kind), report.text.clone()));
+    let actions = run.actions.iter().map(|line| (Level::Notice, line.clone()));
     reports.chain(actions).collect()
 }

@@ -2,20 +2,21 @@
 
 use ha_xml::{Document, Form, NodeRef};
 
-use crate::calculation::input;
+use crate::calculation::request_cib;
 
-/// libbzip2's largest block, in steps of [`BLOCK_STEP`], and its work factor. Both are upstream's.
-const BLOCKS: u32 = 5;
-const BLOCK_STEP: usize = 100_000;
-const WORK: u32 = 30;
-/// A CIB with more nodes is compressed after the reply. Compression takes several times as long as
-/// the calculation, which for a smaller CIB is still only milliseconds.
-const SMALL_NODES: usize = 500;
+/// The largest bzip2 block size that is used, in units of [`BLOCK_UNIT_BYTES`]. This and the work
+/// factor are upstream's values.
+const MAX_BLOCK_SIZE: u32 = 5;
+const BLOCK_UNIT_BYTES: usize = 100_000;
+const WORK_FACTOR: u32 = 30;
+/// A CIB with more XML nodes is compressed after the reply. Compression takes several times as long
+/// as the calculation, which for a smaller CIB is still only milliseconds.
+const MAX_SMALL_NODES: usize = 500;
 
-/// Makes the content of an input's file from the CIB and the time of the calculation.
+/// Produces the content of an input's file from the CIB and the time of the calculation.
 pub type InputEncoder = fn(Document, i64) -> Vec<u8>;
 
-/// The compression of a large input.
+/// A job that compresses a large input.
 #[derive(Clone, Debug)]
 pub struct Compression {
     pub(crate) request: Document,
@@ -32,35 +33,35 @@ impl PartialEq for Compression {
 
 impl Compression {
     pub(crate) fn run(&self) -> Vec<u8> {
-        let cib = input(self.request.root()).map(Document::from_node);
+        let cib = request_cib(self.request.root()).map(Document::from_node);
         cib.map(|cib| (self.encode)(cib, self.date)).unwrap_or_default()
     }
 }
 
 pub(crate) fn is_small(cib: NodeRef<'_>) -> bool {
-    cib.descendants().nth(SMALL_NODES).is_none()
+    cib.descendants().nth(MAX_SMALL_NODES).is_none()
 }
 
 pub(crate) fn file_content(mut cib: Document, date: i64) -> Vec<u8> {
     let root = cib.root().id();
-    // A CIB of a permitted size has room for it.
+    // This cannot fail for a CIB within the size limits.
     let _ = cib.set_attr(root, "execution-date", &date.to_string());
     compressed(cib.to_text(Form::FORMATTED).as_bytes())
 }
 
-/// The smallest block that takes a text whole. libbzip2 fills memory for a whole one
-/// first, which costs more than a small cluster's decision. A text may grow by a quarter
-/// before it is sorted.
-fn blocks(len: usize) -> u32 {
-    let steps = (len + len / 4) / BLOCK_STEP + 1;
-    u32::try_from(steps).map_or(BLOCKS, |steps| steps.min(BLOCKS))
+/// The smallest block size that holds the whole text. libbzip2 initializes the memory of a full
+/// block, which takes longer than scheduling a small cluster. Its run-length encoding can enlarge
+/// the text by a quarter before the block is sorted.
+fn block_size(len: usize) -> u32 {
+    let steps = (len + len / 4) / BLOCK_UNIT_BYTES + 1;
+    u32::try_from(steps).map_or(MAX_BLOCK_SIZE, |steps| steps.min(MAX_BLOCK_SIZE))
 }
 
 pub(crate) fn compressed(text: &[u8]) -> Vec<u8> {
     const STEP: usize = 64 * 1024;
     let mut out = Vec::with_capacity(text.len() / 8 + STEP);
-    let block = bzip2::Compression::new(blocks(text.len()));
-    let mut stream = bzip2::Compress::new(block, WORK);
+    let block = bzip2::Compression::new(block_size(text.len()));
+    let mut stream = bzip2::Compress::new(block, WORK_FACTOR);
     let mut done = 0;
     loop {
         let before = stream.total_in();

@@ -3,14 +3,14 @@
 use sansio::edge::User;
 use sansio::setup::{self, SetupError};
 
-/// What a scheduler is told at its start.
+/// The scheduler daemon's startup configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Config {
-    /// The buffer of connections, in bytes.
+    /// The size of an IPC connection's buffer, in bytes.
     pub buffer: usize,
-    /// The cluster's user.
+    /// The user that may request calculations, besides root.
     pub cluster_user: Option<User>,
-    /// Makes the ids of clients, which grant nothing.
+    /// The seed for client IDs. An ID grants no privilege, so it need not be unpredictable.
     pub seed: u64,
 }
 

@@ -1,4 +1,4 @@
-//! The core: clients, the queue of their requests, and the numbers of saved inputs.
+//! The daemon's state: its clients, the queue of their requests, and the saving of inputs.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -14,74 +14,78 @@ use sansio::edge::{
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox, mutant};
 use sched_model::Patterns;
 
-use crate::calculation::{self, Calculation, Outcome};
+use crate::calculation::{self, Calculation, InputToSave, LastInput, CalculationResult};
 use crate::config::Config;
-use crate::reply::{Reply, Verdict};
+use crate::reply::{Reply, ReplySummary};
 use crate::save_queue::{Content, InputFile, SaveQueue, SaveStep};
 use crate::series::is_confidential;
 use crate::{Compression, InputEncoder, JobResult, SERVICE, SchedulerJob, Series, compression};
 
-/// Worst case of one handler: the log of one calculation, which is bounded.
-const OUTBOX: usize = 1 << 16;
-/// Lines of one calculation that are logged.
-const MOST_LINES: usize = 60_000;
-/// Requests that may wait.
-const MOST_WAITING: usize = 16;
-/// How long the disk has at the end.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// The program that reads the numbers.
-const START: FilesId = FilesId(1);
+/// Enough for the worst input: the result of a calculation, with [`MAX_LOG_LINES`] lines.
+const OUTBOX_CAPACITY: usize = 1 << 16;
+/// The limit on the log lines of one calculation.
+const MAX_LOG_LINES: usize = 60_000;
+/// The limit on queued requests.
+const MAX_QUEUED_REQUESTS: usize = 16;
+/// How long a shutdown waits for inputs to be saved.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
+/// The file program that reads the `SERIES.last` files at startup.
+const READ_NUMBERS: FilesId = FilesId(1);
 const LANE: Lane = Lane(0);
-/// `EAGAIN`: somebody else has the folder.
+/// The error with which the driver reports that another process has locked the directory.
 const EAGAIN: i32 = 11;
 
-/// `crm_exit_t` of what ends the daemon.
+/// The daemon's exit statuses, from `crm_exit_t`.
 mod exit {
     pub(super) const ERROR: u8 = 1;
     pub(super) const FATAL: u8 = 100;
 }
 
-/// A request that waits.
-struct Waiting {
+/// An accepted `pe_calc` request.
+struct QueuedRequest {
     conn: Conn,
     request: Document,
 }
 
-/// The scheduler.
+/// The core of `pacemaker-schedulerd`.
 pub struct Schedulerd {
     clients: Clients,
-    waiting: VecDeque<Waiting>,
-    /// The request that is worked on, and the date of its calculation.
-    current: Option<(Waiting, i64)>,
+    waiting: VecDeque<QueuedRequest>,
+    /// The request that is being calculated, with the time of its calculation.
+    current: Option<(QueuedRequest, i64)>,
     job: JobSlot,
-    /// The next transition's number.
+    /// How many graphs this daemon has produced.
     transition: u32,
+    /// The next file number of each series, by [`Series::index`].
+    #[deprecated = "next=next_numbers"]
     next: [u32; 3],
-    /// The digest of the last input, and where that is kept.
-    before: Option<(String, Option<String>)>,
+    last_input: Option<LastInput>,
+    /// See [`Calculation::warned_once`].
+    #[deprecated = "said=warned_once"]
     said: u32,
     patterns: &'static dyn Patterns,
     encode: InputEncoder,
     unsaved: SaveQueue,
-    /// Programs of file steps that are under way.
+    /// The file programs that are writing inputs.
     writing: BTreeSet<FilesId>,
-    last_files: u64,
-    /// The end, once it has been asked for.
-    ends_at: Option<Mono>,
+    last_files_id: u64,
+    /// Set during a shutdown: when the daemon exits even if inputs are unsaved.
+    exit_deadline: Option<Mono>,
     out: Outbox<Output<SchedulerJob>>,
 }
 
-/// Names of users do not matter here: privilege is by number.
-struct NoNames;
+/// The daemon grants privileges by UID, so it needs no user names.
+struct NoUserNames;
 
-impl Users for NoNames {
+impl Users for NoUserNames {
     fn name(&self, _: u32) -> Option<String> {
         None
     }
 }
 
 impl Schedulerd {
-    /// A scheduler that has just come up; it serves when it has read its numbers.
+    /// Creates the daemon. It reports readiness once it has read the next file number of each
+    /// series.
     pub fn new(config: Config, patterns: &'static dyn Patterns) -> Self {
         let codec = Codec { buffer: config.buffer.max(messaging::ipc::BUFFER_MIN) };
         let uid = config.cluster_user.map(|user| user.uid);
@@ -92,18 +96,18 @@ impl Schedulerd {
             job: JobSlot::default(),
             transition: 0,
             next: [0; 3],
-            before: None,
+            last_input: None,
             said: 0,
             patterns,
             encode: compression::file_content,
             unsaved: SaveQueue::default(),
             writing: BTreeSet::new(),
-            last_files: START.0,
-            ends_at: None,
-            out: Outbox::with_bound(OUTBOX),
+            last_files_id: READ_NUMBERS.0,
+            exit_deadline: None,
+            out: Outbox::with_bound(OUTBOX_CAPACITY),
         };
         let steps = Series::ALL.map(Series::read_next).to_vec();
-        scheduler.out.push(Output::Files { id: START, lane: LANE, steps });
+        scheduler.out.push(Output::Files { id: READ_NUMBERS, lane: LANE, steps });
         scheduler
     }
 
@@ -117,19 +121,23 @@ impl Schedulerd {
         self.out.push(Output::Log { part: "schedulerd", level, text: text.into() });
     }
 
+    #[deprecated = "label=client_label"]
     fn label(&self, conn: Conn) -> String {
         self.clients.get(conn).map_or("(gone)", |client| client.label()).to_owned()
     }
 
+    #[deprecated = "accepted=on_accepted"]
     fn accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
-        self.clients.accepted(conn, service, peer, &NoNames);
+        self.clients.accepted(conn, service, peer, &NoUserNames);
     }
 
+    #[deprecated = "closed=on_closed"]
     fn closed(&mut self, conn: Conn) {
         self.clients.closed(conn);
         self.waiting.retain(|waiting| waiting.conn != conn);
     }
 
+    #[deprecated = "frame=on_frame"]
     fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
@@ -149,7 +157,7 @@ impl Schedulerd {
             }
         };
         self.acknowledge(conn, &text, status);
-        self.begin(now);
+        self.start_next_calculation(now);
     }
 
     fn acknowledge(&mut self, conn: Conn, text: &Text, status: ExitCode) {
@@ -162,7 +170,8 @@ impl Schedulerd {
         }
     }
 
-    /// Takes a request; says with what it is acknowledged.
+    /// [SCHEDD-2] Handles a request, and returns the status for its acknowledgement.
+    #[deprecated = "request=on_request"]
     fn request(&mut self, conn: Conn, request: Document) -> ExitCode {
         let root = request.root();
         let attr = |name: &str| root.attr(name).map(str::to_owned);
@@ -184,7 +193,7 @@ impl Schedulerd {
                 }
                 ExitCode::INDETERMINATE
             }
-            Some("pe_calc") => self.calculate(conn, &label, request),
+            Some("pe_calc") => self.queue_calculation(conn, &label, request),
             task => {
                 let task = task.unwrap_or_default();
                 let text =
@@ -195,10 +204,9 @@ impl Schedulerd {
         }
     }
 
-    /// [SCHEDD-1] A calculation reads a CIB that anybody may have made up, but it writes
-    /// files among those of the cluster and takes all of a processor: only root and the
-    /// cluster's user may ask for one.
-    fn may_ask(&self, conn: Conn) -> bool {
+    /// [SCHEDD-1] Only root and the cluster user may request a calculation. Its CIB could be made
+    /// up, yet it would be saved among the cluster's real inputs, and would occupy a whole CPU.
+    fn may_calculate(&self, conn: Conn) -> bool {
         let client = self.clients.get(conn);
         let privileged = client.is_some_and(|client| client.privileged);
         let named = client.is_some_and(|client| client.name.is_some());
@@ -207,42 +215,43 @@ impl Schedulerd {
             || (mutant::active("SCHEDD-1/weaken") && named)
     }
 
-    fn calculate(&mut self, conn: Conn, label: &str, request: Document) -> ExitCode {
-        if !self.may_ask(conn) {
+    fn queue_calculation(&mut self, conn: Conn, label: &str, request: Document) -> ExitCode {
+        if !self.may_calculate(conn) {
             let text = format!("Rejecting IPC request 'pe_calc' from unprivileged client {label}");
             self.log(Level::Warning, text);
             return ExitCode::INSUFFICIENT_PRIV;
         }
-        if calculation::input(request.root()).is_none() {
+        if calculation::request_cib(request.root()).is_none() {
             let text = format!("Rejecting a request from client {label}: it contains no CIB");
             self.log(Level::Warning, text);
             return ExitCode::INVALID_PARAM;
         }
-        if self.waiting.len() >= MOST_WAITING {
+        if self.waiting.len() >= MAX_QUEUED_REQUESTS {
             let text = format!(
-                "Rejecting a request from client {label}: {MOST_WAITING} requests are queued"
+                "Rejecting a request from client {label}: {MAX_QUEUED_REQUESTS} requests are queued"
             );
             self.log(Level::Warning, text);
             return ExitCode::UNAVAILABLE;
         }
-        self.waiting.push_back(Waiting { conn, request });
+        self.waiting.push_back(QueuedRequest { conn, request });
         ExitCode::INDETERMINATE
     }
 
-    /// Begins with the next request, unless one is being worked on.
-    fn begin(&mut self, now: Now) {
+    /// Starts the next calculation, unless one is running or too many inputs are unsaved.
+    fn start_next_calculation(&mut self, now: Now) {
         if self.job.is_busy() || self.unsaved.is_full() {
             return;
         }
         let Some(first) = self.waiting.front() else { return };
         let Some(id) = self.job.start(0) else { return };
+        debug_assert!(self.current.is_none(), "a request lost its calculation");
         let job = Calculation {
             request: first.request.snapshot(),
             transition: self.transition,
             now: now.wall.0.div_euclid(1_000_000_000),
             utc_offset_s: now.utc_offset_s,
             next: self.next,
-            before: self.before.clone(),
+            last_input: self.last_input.clone(),
             said: self.said,
             patterns: self.patterns,
             encode: self.encode,
@@ -251,37 +260,37 @@ impl Schedulerd {
         self.out.push(Output::Job { id, job: SchedulerJob::Calculate(job) });
     }
 
-    fn calculated(&mut self, now: Now, id: JobId, outcome: Outcome) {
+    fn on_calculated(&mut self, now: Now, id: JobId, outcome: CalculationResult) {
         if !self.job.finish(id, 0) {
             return;
         }
-        let Some((Waiting { conn, request }, date)) = self.current.take() else { return };
-        let Outcome { reply, counted, seen, keep, said, log } = outcome;
-        for (level, text) in log.into_iter().take(MOST_LINES) {
+        let Some((QueuedRequest { conn, request }, date)) = self.current.take() else { return };
+        let CalculationResult { reply, has_run, last_input, to_save, said, log } = outcome;
+        for (level, text) in log.into_iter().take(MAX_LOG_LINES) {
             self.log(level, text);
         }
-        if counted {
+        if has_run {
             self.transition = self.transition.checked_add(1).unwrap_or(0);
         }
-        (self.before, self.said) = (seen, said);
-        if let Some((series, max, bytes)) = keep {
-            let is_confidential = calculation::input(request.root()).is_some_and(is_confidential);
+        (self.last_input, self.said) = (last_input, said);
+        if let Some(InputToSave { series, max_files, content }) = to_save {
+            let is_confidential = calculation::request_cib(request.root()).is_some_and(is_confidential);
             let large = Content::Uncompressed(Compression { request, date, encode: self.encode });
-            self.save(series, max, is_confidential, bytes.map_or(large, Content::Compressed));
+            self.save(series, max_files, is_confidential, content.map_or(large, Content::Compressed));
         }
         if let Some(reply) = reply {
-            self.tell(conn, &reply);
+            self.send_reply(conn, &reply);
         }
-        self.begin(now);
+        self.start_next_calculation(now);
     }
 
-    /// A calculation that went wrong here: the cluster goes on as it is, which is better
-    /// than a scheduler that fails on every node in turn.
-    fn failed(&mut self, now: Now, id: JobId, why: &str) {
+    /// [SCHEDD-7] Handles a calculation that has failed because of a bug. An empty graph leaves the
+    /// cluster as it is, whereas exiting would make the scheduler fail on each new DC in turn.
+    fn on_calculation_failed(&mut self, now: Now, id: JobId, why: &str) {
         if !self.job.finish(id, 0) {
             return;
         }
-        let Some((Waiting { conn, request }, _)) = self.current.take() else { return };
+        let Some((QueuedRequest { conn, request }, _)) = self.current.take() else { return };
         self.log(
             Level::Error,
             format!(
@@ -289,25 +298,25 @@ impl Schedulerd {
                  report this as a bug"
             ),
         );
-        let keep = calculation::input(request.root())
+        let input_xml = calculation::request_cib(request.root())
             .map(|cib| Document::from_node(cib).to_text(Form::FORMATTED));
-        let file = keep.map(|text| {
+        let file = input_xml.map(|text| {
             let content = Content::Compressed(compression::compressed(text.as_bytes()));
             Series::Error.path(self.save(Series::Error, Series::Error.default_max(), true, content))
         });
-        self.before = None;
-        let verdict = Verdict { file, errors: true, ..Verdict::default() };
+        self.last_input = None;
+        let summary = ReplySummary { file, errors: true, ..ReplySummary::default() };
         let reply = Reply::to(request.root(), FeatureSet::DEFAULT_TEXT).and_then(|mut reply| {
             reply.empty_graph()?;
-            reply.text(&verdict)
+            reply.text(&summary)
         });
         if let Ok(reply) = reply {
-            self.tell(conn, &reply);
+            self.send_reply(conn, &reply);
         }
-        self.begin(now);
+        self.start_next_calculation(now);
     }
 
-    fn tell(&mut self, conn: Conn, reply: &[u8]) {
+    fn send_reply(&mut self, conn: Conn, reply: &[u8]) {
         if self.clients.get(conn).is_none() {
             return self.log(Level::Info, "Discarding a reply because its client disconnected");
         }
@@ -323,7 +332,7 @@ impl Schedulerd {
         }
     }
 
-    /// Returns the number of the input in a series of `max` files.
+    /// Queues an input for a series that keeps `max` files, and returns its file number.
     fn save(&mut self, series: Series, max: i32, is_confidential: bool, content: Content) -> u32 {
         let number = self.next[series.at()];
         let next = Series::next(number, max);
@@ -338,8 +347,8 @@ impl Schedulerd {
             let output = match step {
                 SaveStep::Compress(id, job) => Output::Job { id, job: SchedulerJob::Compress(job) },
                 SaveStep::Write(steps) => {
-                    self.last_files += 1;
-                    let id = FilesId(self.last_files);
+                    self.last_files_id += 1;
+                    let id = FilesId(self.last_files_id);
                     self.writing.insert(id);
                     Output::Files { id, lane: LANE, steps }
                 }
@@ -350,27 +359,27 @@ impl Schedulerd {
 
     fn after_compression(&mut self, now: Now) {
         self.continue_saving();
-        self.begin(now);
-        self.end_if_written();
+        self.start_next_calculation(now);
+        self.exit_if_saved();
     }
 
-    fn files_done(&mut self, id: FilesId, outcome: &FilesOutcome) {
-        if id == START {
-            return self.started(outcome);
+    fn on_files_done(&mut self, id: FilesId, outcome: &FilesOutcome) {
+        if id == READ_NUMBERS {
+            return self.on_numbers_read(outcome);
         }
         self.writing.remove(&id);
         if let Err(why) = outcome {
             let text = format!(
                 "Could not save the scheduler input in {}: {}",
                 crate::FOLDER,
-                reason(why.error)
+                file_error_text(why.error)
             );
             self.log(Level::Error, text);
         }
-        self.end_if_written();
+        self.exit_if_saved();
     }
 
-    fn started(&mut self, outcome: &FilesOutcome) {
+    fn on_numbers_read(&mut self, outcome: &FilesOutcome) {
         match outcome {
             Ok(found) => {
                 let contents = found.iter().map(|found| match found {
@@ -385,33 +394,33 @@ impl Schedulerd {
                 self.log(Level::Notice, text);
             }
             Err(why) => {
-                let busy = why.error == FileError::System(EAGAIN);
-                let folder = crate::FOLDER;
-                let text = if busy {
-                    format!("Exiting because another pacemaker-schedulerd has locked {folder}")
+                let is_locked = why.error == FileError::System(EAGAIN);
+                let directory = crate::FOLDER;
+                let text = if is_locked {
+                    format!("Exiting because another pacemaker-schedulerd has locked {directory}")
                 } else {
-                    format!("Exiting because {folder} cannot be read: {}", reason(why.error))
+                    format!("Exiting because {directory} cannot be read: {}", file_error_text(why.error))
                 };
                 self.log(Level::Error, text);
-                self.out.push(Output::Exit { code: if busy { exit::ERROR } else { exit::FATAL } });
+                self.out.push(Output::Exit { code: if is_locked { exit::ERROR } else { exit::FATAL } });
             }
         }
     }
 
     fn stop(&mut self, now: Now) {
         self.log(Level::Notice, "Caught 'Terminated' signal, shutting down");
-        self.ends_at = Some(now.mono + PATIENCE);
-        self.end_if_written();
+        self.exit_deadline = Some(now.mono + SHUTDOWN_TIMEOUT);
+        self.exit_if_saved();
     }
 
-    fn end_if_written(&mut self) {
-        if self.ends_at.is_some() && self.unsaved.is_empty() && self.writing.is_empty() {
+    fn exit_if_saved(&mut self) {
+        if self.exit_deadline.is_some() && self.unsaved.is_empty() && self.writing.is_empty() {
             self.out.push(Output::Exit { code: 0 });
         }
     }
 }
 
-fn reason(error: FileError) -> String {
+fn file_error_text(error: FileError) -> String {
     match error {
         FileError::System(errno) => ReturnCode(errno).text(),
         FileError::Changed => "another process changed the file".into(),
@@ -428,7 +437,7 @@ impl Core for Schedulerd {
             Input::Frame { conn, frame } => self.frame(now, conn, &frame),
             Input::Closed { conn, .. } => self.closed(conn),
             Input::JobDone { id, outcome: JobResult::Calculated(outcome) } => {
-                self.calculated(now, id, outcome);
+                self.on_calculated(now, id, outcome);
             }
             Input::JobDone { id, outcome: JobResult::Compressed(bytes) } => {
                 self.unsaved.on_compressed(id, bytes);
@@ -443,9 +452,9 @@ impl Core for Schedulerd {
                     );
                     self.after_compression(now);
                 }
-                None => self.failed(now, id, &why),
+                None => self.on_calculation_failed(now, id, &why),
             },
-            Input::FilesDone { id, outcome } => self.files_done(id, &outcome),
+            Input::FilesDone { id, outcome } => self.on_files_done(id, &outcome),
             Input::Stop => self.stop(now),
             Input::Reload => self.out.push(Output::ReopenLogs),
             Input::Connected { .. }
@@ -473,8 +482,8 @@ impl Core for Schedulerd {
     }
 
     fn handle_timeout(&mut self, now: Now) {
-        if self.ends_at.is_some_and(|at| at <= now.mono) {
-            self.ends_at = None;
+        if self.exit_deadline.is_some_and(|at| at <= now.mono) {
+            self.exit_deadline = None;
             let text = "Timed out saving scheduler inputs at shutdown; the newest ones may be lost";
             self.log(Level::Warning, text);
             self.out.push(Output::Exit { code: 0 });
@@ -486,7 +495,7 @@ impl Core for Schedulerd {
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        self.ends_at
+        self.exit_deadline
     }
 }
 

@@ -2,7 +2,7 @@
 
 use sansio::{Cancel, Job};
 
-use crate::{Calculation, Compression, Outcome};
+use crate::{Calculation, Compression, CalculationResult};
 
 /// Work that runs outside the event loop.
 #[derive(Clone, Debug, PartialEq)]
@@ -17,7 +17,7 @@ pub enum SchedulerJob {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JobResult {
     /// The result of a calculation.
-    Calculated(Outcome),
+    Calculated(CalculationResult),
     /// The content of the input's file.
     Compressed(Vec<u8>),
 }

@@ -1,4 +1,5 @@
-//! The scheduler as a daemon: clients send the CIB and get the transition back.
+//! The scheduler daemon, `pacemaker-schedulerd`, as a core. A client sends the CIB and receives the
+//! transition graph.
 //!
 //! ```text
 //!   request ─▶ [Schedulerd] ─▶ acknowledgement, at once
@@ -7,12 +8,13 @@
 //!              [Calculation] ─▶ reply (an event), saved input, log lines
 //! ```
 //!
-//! A calculation is a [`sansio::Job`]: it reads the CIB of the request, plans and writes the
-//! graph. A large input is compressed after the reply ([`Compression`]). Inputs are saved as
-//! numbered files of three series, by how much was wrong ([`Series`]); the daemon knows each series'
-//! next number from the file `SERIES.last` that it reads at its start.
+//! A calculation is a [`sansio::Job`]: it unpacks the request's CIB, runs the scheduler and writes
+//! the graph. Each input is saved as a numbered file in one of three [`Series`], depending on
+//! whether there were errors or warnings. The daemon reads each series' next number from
+//! `SERIES.last` at startup.
 //!
-//! Nobody waits for a disk: a reply names the file that is being written.
+//! A reply does not wait for the disk, so it names a file that may still be being written. A large
+//! input is even compressed after the reply ([`Compression`]).
 //!
 //! Sources: `daemons/schedulerd` and `lib/common/io.c` of Pacemaker 2.1.9 and 2.1.5, and
 //! Debian's daemon as observed (`crates/bin/pacemaker-daemons/tests/schedulerd`).
@@ -27,18 +29,19 @@ mod reply;
 mod save_queue;
 mod series;
 
-pub use calculation::{Calculation, Outcome};
+pub use calculation::{Calculation, InputToSave, LastInput, CalculationResult};
 pub use compression::{Compression, InputEncoder};
 pub use config::Config;
 pub use daemon::Schedulerd;
 pub use jobs::{JobResult, SchedulerJob};
 pub use series::Series;
 
-/// The service's name.
+/// The name of the IPC service.
 pub const SERVICE: &str = "pengine";
 
-/// Where inputs are kept, as replies and logs name it.
+/// The directory of saved inputs, as replies and logs name it.
+#[deprecated = "later:FOLDER=INPUT_DIR"]
 pub const FOLDER: &str = "/var/lib/pacemaker/pengine";
 
-/// The mutations of the specification.
+/// The mutants that the specification defines.
 pub const MUTANTS: &[&str] = &["SCHEDD-1/remove", "SCHEDD-1/weaken"];

@@ -4,12 +4,12 @@ use sansio::edge::{self, Input, Level, Output};
 use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets};
 
-use crate::{Calculation, JobResult, Outcome, SchedulerJob, Schedulerd, Series};
+use crate::{Calculation, InputToSave, JobResult, LastInput, CalculationResult, SchedulerJob, Schedulerd, Series};
 
-/// No recorded field is longer; a longer one is a damaged file.
-const MOST: usize = 1 << 30;
+/// A recorded field that is longer than this indicates a damaged recording.
+const MAX_FIELD_BYTES: usize = 1 << 30;
 
-/// Starts the result of a compression. That of a calculation starts with a flag, 0 or 1.
+/// The first byte of a compression's result. A calculation's result starts with a flag, 0 or 1.
 const COMPRESSED: u8 = 2;
 
 /// Log levels in the order of their codes in a recording.
@@ -39,21 +39,23 @@ impl Recorded for Schedulerd {
         edge::restore(kind, body, |bytes| Ok(read_result(bytes)?))
     }
 
-    /// A calculation's request is a recorded input, and too large to format on the event loop.
+    /// A calculation's request is left out, because it is a recorded input and too large to format
+    /// on the event loop. Recordings store a hash of this text, so it must not change.
     fn summarize(&self, output: &Self::Output) -> Option<String> {
         let Output::Job { id, job } = output else { return None };
         let job = match job {
             SchedulerJob::Calculate(job) => job,
             SchedulerJob::Compress(job) => return Some(format!("{:?}", (id, job.date))),
         };
-        let Calculation { transition, now, utc_offset_s, next, before, said, .. } = job;
-        Some(format!("{:?}", (id, transition, now, utc_offset_s, next, before, said)))
+        let Calculation { transition, now, utc_offset_s, next, last_input, said, .. } = job;
+        let last_input = last_input.as_ref().map(|last| (&last.digest, &last.path));
+        Some(format!("{:?}", (id, transition, now, utc_offset_s, next, last_input, said)))
     }
 }
 
 fn write_result(result: &JobResult) -> Vec<u8> {
     match result {
-        JobResult::Calculated(outcome) => write(outcome),
+        JobResult::Calculated(outcome) => write_outcome(outcome),
         JobResult::Compressed(bytes) => [&[COMPRESSED], &bytes[..]].concat(),
     }
 }
@@ -61,11 +63,11 @@ fn write_result(result: &JobResult) -> Vec<u8> {
 fn read_result(bytes: &[u8]) -> Result<JobResult, Malformed> {
     match bytes {
         [COMPRESSED, content @ ..] => Ok(JobResult::Compressed(content.to_vec())),
-        _ => read(bytes).map(JobResult::Calculated),
+        _ => read_outcome(bytes).map(JobResult::Calculated),
     }
 }
 
-fn write(outcome: &Outcome) -> Vec<u8> {
+fn write_outcome(outcome: &CalculationResult) -> Vec<u8> {
     let mut w = Writer::new();
     let blob = |w: &mut Writer, bytes: Option<&[u8]>| match bytes {
         Some(bytes) => {
@@ -76,14 +78,14 @@ fn write(outcome: &Outcome) -> Vec<u8> {
         }
     };
     blob(&mut w, outcome.reply.as_deref());
-    w.u8(u8::from(outcome.counted)).u32(outcome.said);
-    blob(&mut w, outcome.seen.as_ref().map(|(digest, _)| digest.as_bytes()));
-    let file = outcome.seen.as_ref().and_then(|(_, file)| file.as_deref());
+    w.u8(u8::from(outcome.has_run)).u32(outcome.said);
+    blob(&mut w, outcome.last_input.as_ref().map(|last| last.digest.as_bytes()));
+    let file = outcome.last_input.as_ref().and_then(|last| last.path.as_deref());
     blob(&mut w, file.map(str::as_bytes));
-    match &outcome.keep {
-        Some((series, max, bytes)) => {
-            // A compressed input is never empty.
-            w.u8(*series as u8 + 1).i32(*max).blob(bytes.as_deref().unwrap_or_default())
+    match &outcome.to_save {
+        Some(InputToSave { series, max_files, content }) => {
+            // A compressed input is never empty, so an empty blob can encode `None`.
+            w.u8(*series as u8 + 1).i32(*max_files).blob(content.as_deref().unwrap_or_default())
         }
         None => w.u8(0),
     };
@@ -95,18 +97,19 @@ fn write(outcome: &Outcome) -> Vec<u8> {
     w.finish()
 }
 
-fn read(bytes: &[u8]) -> Result<Outcome, Malformed> {
+fn read_outcome(bytes: &[u8]) -> Result<CalculationResult, Malformed> {
     let mut r = Reader::new(bytes);
-    let reply = optional(&mut r)?;
-    let (counted, said) = (r.u8("a flag")? != 0, r.u32("the set of logged warnings")?);
+    let reply = optional_bytes(&mut r)?;
+    let (has_run, said) = (r.u8("a flag")? != 0, r.u32("the set of logged warnings")?);
     let (digest, file) = (optional_text(&mut r)?, optional_text(&mut r)?);
-    let keep = match r.u8("a series")? {
+    let to_save = match r.u8("a series")? {
         0 => None,
         number => {
             let series = Series::ALL.get(usize::from(number) - 1).copied();
             let series = series.ok_or_else(|| r.refuse("a series"))?;
-            let (max, bytes) = (r.i32("a limit")?, r.blob(MOST, "an input")?);
-            Some((series, max, (!bytes.is_empty()).then(|| bytes.to_vec())))
+            let (max_files, bytes) = (r.i32("a limit")?, r.blob(MAX_FIELD_BYTES, "an input")?);
+            let content = (!bytes.is_empty()).then(|| bytes.to_vec());
+            Some(InputToSave { series, max_files, content })
         }
     };
     let count = r.u32("a count")?;
@@ -114,24 +117,24 @@ fn read(bytes: &[u8]) -> Result<Outcome, Malformed> {
     for _ in 0..count {
         let level = LEVELS.get(usize::from(r.u8("a level")?)).copied();
         let level = level.ok_or_else(|| r.refuse("a level"))?;
-        log.push((level, r.text(MOST, "a line")?.to_owned()));
+        log.push((level, r.text(MAX_FIELD_BYTES, "a line")?.to_owned()));
     }
     r.end()?;
-    let seen = digest.map(|digest| (digest, file));
-    Ok(Outcome { reply, counted, seen, keep, said, log })
+    let last_input = digest.map(|digest| LastInput { digest, path: file });
+    Ok(CalculationResult { reply, has_run, last_input, to_save, said, log })
 }
 
-fn optional(r: &mut Reader<'_>) -> Result<Option<Vec<u8>>, Malformed> {
+fn optional_bytes(r: &mut Reader<'_>) -> Result<Option<Vec<u8>>, Malformed> {
     match r.u8("a flag")? {
         0 => Ok(None),
-        _ => Ok(Some(r.blob(MOST, "bytes")?.to_vec())),
+        _ => Ok(Some(r.blob(MAX_FIELD_BYTES, "bytes")?.to_vec())),
     }
 }
 
 fn optional_text(r: &mut Reader<'_>) -> Result<Option<String>, Malformed> {
     match r.u8("a flag")? {
         0 => Ok(None),
-        _ => Ok(Some(r.text(MOST, "a text")?.to_owned())),
+        _ => Ok(Some(r.text(MAX_FIELD_BYTES, "a text")?.to_owned())),
     }
 }
 
@@ -141,7 +144,8 @@ mod tests {
 
     #[test]
     fn the_results_for_a_large_input_are_restored() {
-        let outcome = Outcome { keep: Some((Series::Input, 4, None)), ..Outcome::default() };
+        let input = InputToSave { series: Series::Input, max_files: 4, content: None };
+        let outcome = CalculationResult { to_save: Some(input), ..CalculationResult::default() };
         for result in [JobResult::Calculated(outcome), JobResult::Compressed(vec![0, 1])] {
             assert_eq!(read_result(&write_result(&result)), Ok(result));
         }
@@ -149,20 +153,20 @@ mod tests {
 
     #[test]
     fn outcomes_come_back_as_they_were() {
-        let outcome = Outcome {
+        let outcome = CalculationResult {
             reply: Some(b"<a/>".to_vec()),
-            counted: true,
-            seen: Some(("d".into(), Some("/f".into()))),
-            keep: Some((Series::Warning, -1, Some(vec![1, 2]))),
+            has_run: true,
+            last_input: Some(LastInput { digest: "d".into(), path: Some("/f".into()) }),
+            to_save: Some(InputToSave { series: Series::Warning, max_files: -1, content: Some(vec![1, 2]) }),
             said: 5,
             log: vec![(Level::Info, "line".into())],
         };
-        assert_eq!(read(&write(&outcome)), Ok(outcome.clone()));
-        let none = Outcome::default();
-        assert_eq!(read(&write(&none)), Ok(none));
-        let bytes = write(&outcome);
+        assert_eq!(read_outcome(&write_outcome(&outcome)), Ok(outcome.clone()));
+        let none = CalculationResult::default();
+        assert_eq!(read_outcome(&write_outcome(&none)), Ok(none));
+        let bytes = write_outcome(&outcome);
         for end in 0..bytes.len() {
-            assert!(read(&bytes[..end]).is_err());
+            assert!(read_outcome(&bytes[..end]).is_err());
         }
     }
 }

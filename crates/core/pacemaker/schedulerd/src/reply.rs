@@ -1,38 +1,39 @@
-//! Replies as controllers read them.
+//! Builds the reply to a `pe_calc` request.
 
 use ha_xml::{Document, EditError, Form, NodeId, NodeRef};
 
-/// What a reply says beside the graph.
+/// The attributes of a reply that accompany the graph.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Verdict {
-    /// The file of the saved input.
+pub(crate) struct ReplySummary {
+    /// The path of the saved input.
     pub(crate) file: Option<String>,
-    /// Something in the cluster was wrong.
+    /// The scheduler found errors in the cluster's state.
     pub(crate) errors: bool,
-    /// Something in the cluster needs attention.
+    /// The scheduler has warnings about the cluster's state.
     pub(crate) warnings: bool,
-    /// Something in the configuration does not count.
+    /// Part of the configuration is invalid and was ignored.
     pub(crate) config_errors: bool,
-    /// Something in the configuration counts otherwise than written.
+    /// Part of the configuration was interpreted differently from how it is written.
     pub(crate) config_warnings: bool,
 }
 
-/// A reply in the making: the head, with the place for a graph.
+/// A reply under construction: the header, and the `<crm_xml>` element that receives the graph.
 pub(crate) struct Reply {
     document: Document,
     data: NodeId,
 }
 
 impl Reply {
-    /// The reply to a request, from a daemon of this feature set.
+    /// Starts the reply to `request`, stating `feature_set` as the version.
     ///
     /// # Errors
-    /// The request holds what cannot be written.
+    /// A value from the request cannot be stored in the reply.
+    #[deprecated = "to=new"]
     pub(crate) fn to(request: NodeRef<'_>, feature_set: &str) -> Result<Self, EditError> {
         let mut document = Document::new("create_reply_adv")?;
         let root = document.root().id();
         let host = request.attr("src").filter(|host| !host.is_empty());
-        // Sender and receiver change places.
+        // The request's sender becomes the reply's recipient.
         let attributes = [
             ("origin", Some("handle_pecalc_request")),
             // Pacemaker 3's controller sends this type, and ignores a reply with another.
@@ -54,15 +55,16 @@ impl Reply {
         Ok(Self { document, data })
     }
 
-    /// Where the graph belongs.
-    pub(crate) fn place(&mut self) -> (&mut Document, NodeId) {
+    /// The document, and the element that the graph must be added to.
+    pub(crate) fn graph_parent(&mut self) -> (&mut Document, NodeId) {
         (&mut self.document, self.data)
     }
 
-    /// A graph in which nothing is to be done.
+    /// Adds a graph without actions.
     ///
     /// # Errors
-    /// None that can happen in a new document.
+    /// None in practice, because the document is new.
+    #[deprecated = "empty_graph=add_empty_graph"]
     pub(crate) fn empty_graph(&mut self) -> Result<(), EditError> {
         let graph = self.document.add_element(self.data, "transition_graph")?;
         self.document.set_attr(graph, "transition_id", "0")?;
@@ -70,20 +72,21 @@ impl Reply {
         Ok(())
     }
 
-    /// The text, with what is said beside the graph.
+    /// Adds the summary and returns the XML.
     ///
     /// # Errors
-    /// None that can happen with these values.
-    pub(crate) fn text(mut self, verdict: &Verdict) -> Result<Vec<u8>, EditError> {
+    /// None in practice, because the summary's values are valid XML.
+    #[deprecated = "text=finish"]
+    pub(crate) fn text(mut self, summary: &ReplySummary) -> Result<Vec<u8>, EditError> {
         let root = self.document.root().id();
-        if let Some(file) = &verdict.file {
+        if let Some(file) = &summary.file {
             self.document.set_attr(root, "crm-tgraph-in", file)?;
         }
         let flags = [
-            ("graph-errors", verdict.errors),
-            ("graph-warnings", verdict.warnings),
-            ("config-errors", verdict.config_errors),
-            ("config-warnings", verdict.config_warnings),
+            ("graph-errors", summary.errors),
+            ("graph-warnings", summary.warnings),
+            ("config-errors", summary.config_errors),
+            ("config-warnings", summary.config_warnings),
         ];
         for (name, flag) in flags {
             self.document.set_attr(root, name, if flag { "1" } else { "0" })?;

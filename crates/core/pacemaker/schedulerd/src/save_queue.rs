@@ -46,6 +46,7 @@ pub(crate) struct SaveQueue {
 impl SaveQueue {
     pub(crate) fn push(&mut self, file: InputFile, content: Content) {
         self.inputs.push_back((file, content));
+        debug_assert!(self.inputs.len() <= CAPACITY, "a calculation started with a full queue");
     }
 
     pub(crate) fn is_empty(&self) -> bool {

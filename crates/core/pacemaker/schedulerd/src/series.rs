@@ -8,34 +8,35 @@ use sansio::edge::FileStep;
 
 use crate::FOLDER;
 
-/// Modes of the files, as Debian's daemon makes them.
+/// The mode of the files, as Debian's daemon creates them.
 const MODE: u32 = 0o640;
 /// Members of `haclient` cannot read such a file.
 const CONFIDENTIAL_MODE: u32 = 0o600;
-/// More digits than a number has; what is longer is no number.
-const LAST_MAX: u64 = 64;
+/// The size limit for reading `SERIES.last`, which is ample for any number.
+const MAX_LAST_FILE_BYTES: u64 = 64;
 
 /// A series of saved inputs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Series {
-    /// Something was wrong.
+    /// The scheduler reported errors.
     Error,
-    /// Something needs attention.
+    /// The scheduler reported only warnings.
     Warning,
-    /// Nothing was wrong.
+    /// The scheduler reported neither.
     Input,
 }
 
 impl Series {
-    /// All, in the order of their numbers.
+    /// All series, in the order of [`Series::index`].
     pub const ALL: [Self; 3] = [Self::Error, Self::Warning, Self::Input];
 
-    /// Its place in tables.
+    /// The position in [`Series::ALL`], and in other arrays with an entry for each series.
+    #[deprecated = "at=index"]
     pub fn at(self) -> usize {
         self as usize
     }
 
-    /// How its files' names begin.
+    /// The prefix of the file names.
     pub fn name(self) -> &'static str {
         match self {
             Self::Error => "pe-error",
@@ -44,7 +45,7 @@ impl Series {
         }
     }
 
-    /// The cluster's option that limits it.
+    /// The cluster option that limits the number of files.
     pub fn option(self) -> &'static OptionSpec {
         match self {
             Self::Error => &cluster::PE_ERROR_SERIES_MAX,
@@ -58,27 +59,28 @@ impl Series {
         i32::try_from(self.option().integer(configured).max(-1)).unwrap_or(i32::MAX)
     }
 
-    /// How many files it has where the configuration does not say: below 0 any number.
+    /// The default limit on the number of files. A negative value means no limit.
     pub fn default_max(self) -> i32 {
         self.max_files(None)
     }
 
-    /// The name of a file of it.
+    #[deprecated = "file=file_name"]
     pub fn file(self, number: u32) -> String {
         format!("{}-{number}.bz2", self.name())
     }
 
-    /// The same with its folder.
     pub fn path(self, number: u32) -> String {
         format!("{FOLDER}/{}", self.file(number))
     }
 
-    /// The file that holds its next number.
+    /// The name of the file that holds the next number.
+    #[deprecated = "last=last_file_name"]
     fn last(self) -> String {
         format!("{}.last", self.name())
     }
 
-    /// The number after this one, where so many files are kept.
+    /// The number that follows `number` in a series of `max` files.
+    #[deprecated = "next=next_number"]
     pub(crate) fn next(number: u32, max: i32) -> u32 {
         let next = number.checked_add(1).unwrap_or(0);
         match u32::try_from(max) {
@@ -87,13 +89,12 @@ impl Series {
         }
     }
 
-    /// The steps that read its next number.
+    /// The file step that reads `SERIES.last`.
     pub(crate) fn read_next(self) -> FileStep {
-        FileStep::Read { name: self.last(), max: LAST_MAX }
+        FileStep::Read { name: self.last(), max: MAX_LAST_FILE_BYTES }
     }
 
-    /// What the file with the next number says: 0 where it says nothing, as in the
-    /// reference.
+    /// Parses `SERIES.last`. As upstream, a missing or invalid file gives 0.
     pub(crate) fn parse_next(content: Option<&[u8]>) -> u32 {
         let text = content.and_then(|content| std::str::from_utf8(content).ok());
         let digits = text.map(str::trim_ascii_start).unwrap_or_default();
@@ -101,7 +102,8 @@ impl Series {
         digits[..end].parse().unwrap_or(0)
     }
 
-    /// The steps that keep an input under its number, and note the next.
+    /// The file steps that write an input under `number`, and then `next` to `SERIES.last`.
+    #[deprecated = "keep=write_steps"]
     pub(crate) fn keep(
         self,
         number: u32,
@@ -135,14 +137,14 @@ mod tests {
 
     #[test]
     fn an_input_with_acls_or_a_secret_is_confidential() {
-        let is_so = |(name, value)| {
+        let check = |(name, value)| {
             let text = format!(
                 "<cib><configuration><nvpair name='{name}' value='{value}'/></configuration></cib>"
             );
             is_confidential(ha_xml::Document::parse(text.as_bytes()).expect("XML").root())
         };
         let pairs = [("enable-acl", "on"), ("passwd", "x"), ("enable-acl", "false"), ("ip", "x")];
-        assert_eq!(pairs.map(is_so), [true, true, false, false]);
+        assert_eq!(pairs.map(check), [true, true, false, false]);
     }
 
     #[test]

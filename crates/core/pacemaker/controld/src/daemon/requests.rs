@@ -1,6 +1,6 @@
 //! Routes controller messages, and dispatches the requests that are for this controller.
 
-use crate::local_resources::{Answer, Asker};
+use crate::local_resources::{DirectReply, Requester};
 use cib::{CallOptions, Operation};
 use cib_status::{Entry, History};
 use ha_xml::{Document, Form, NodeRef};
@@ -116,12 +116,12 @@ impl Controller {
         }
     }
 
-    /// Tells the sender of a request about a resource how it went.
-    pub(super) fn route_executor_reply(&mut self, answer: &Answer) {
-        let (to, host) = (answer.system.as_str(), answer.host.as_deref());
+    /// Sends the result of a request about a resource to its sender.
+    pub(super) fn route_executor_reply(&mut self, result: &DirectReply) {
+        let (to, host) = (result.system.as_str(), result.host.as_deref());
         let header = Header { task: "lrm_invoke", to, from: system::EXECUTOR, host };
         let mut reply = CrmMessage::request(&mut self.rt, &self.fsm, header);
-        if let Some(data) = &answer.data {
+        if let Some(data) = &result.data {
             reply = reply.with_data(data.0.root());
         }
         self.route(reply.into_document(), true);
@@ -201,14 +201,14 @@ impl Controller {
         let from = message.attr("crm_sys_from").unwrap_or_default();
         // A transition's results go through the CIB, or to whichever node is the DC by then.
         let host = message.attr("src").filter(|_| from != system::TRANSITIONER);
-        let asker = Asker {
+        let requester = Requester {
             system: from.to_owned(),
             host: host.map(str::to_owned),
             user: message.attr("crm_user").map(str::to_owned),
         };
         let action = data(message).map_or_else(|| element("none", &[]), Document::from_node);
         let task = message.attr("crm_task").unwrap_or_default();
-        self.executors.invoke(&self.rt, &mut self.nodes, task, &asker, action.root());
+        self.executors.invoke(&self.rt, &mut self.nodes, task, &requester, action.root());
     }
 
     fn on_ping(&mut self, request: NodeRef<'_>) {
@@ -217,7 +217,7 @@ impl Controller {
         if self.fsm.dc().is_some() || request.attr("crm_sys_to") != Some(system::DC) {
             return self.respond(request, &pong);
         }
-        // A response without `src` tells the client that there is no DC yet.
+        // The client concludes from a response without `src` that there is no DC yet.
         let response = CrmMessage::response(request, self.fsm.feature_set(), &pong).into_document();
         let client = request.attr("crm_sys_from").unwrap_or_default();
         self.send_to_client(client, &response);
@@ -255,7 +255,7 @@ impl Controller {
             return;
         }
         let host = Some(message.attr("src").unwrap_or(self.nodes.local_name()).to_owned());
-        self.route_executor_reply(&Answer { host, system: from.to_owned(), data: None });
+        self.route_executor_reply(&DirectReply { host, system: from.to_owned(), data: None });
         self.options.write_last_refresh(&mut self.rt, &mut self.cib);
     }
 

@@ -42,7 +42,7 @@ pub(crate) struct CibDiff<'a> {
 }
 
 impl<'a> CibDiff<'a> {
-    /// `has_refreshes` says whether the CIB manager reports replacements separately.
+    /// `has_refreshes` is set if the CIB manager reports replacements separately.
     pub(crate) fn read(notification: NodeRef<'a>, has_refreshes: bool) -> Self {
         if notification.attr("subt") == Some("cib_refresh_notify") {
             let sections = number(notification, "cib_change_section").unwrap_or(NODES_OR_STATUS);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::local_resources::{Asker, EXPECT_ARRIVAL};
+use crate::local_resources::{EXPECT_ARRIVAL, Requester};
 use ha_xml::Document;
 use messaging::cluster::Kind;
 use pcmk_types::Task;
@@ -40,7 +40,7 @@ impl Dispatcher<'_> {
         }
     }
 
-    /// [CLAIM-12] Tells the target of a migration the parameters of the service that will arrive.
+    /// [CLAIM-12] Sends the target of a migration the parameters of the service that will arrive.
     fn announce_arrival(&mut self, index: ActionIx) {
         let Some((action, xml)) = self.with_key(index) else { return };
         let router = &self.transition.router_of(&action).to_owned();
@@ -53,8 +53,9 @@ impl Dispatcher<'_> {
     /// Returns false if the request could not be sent.
     fn invoke(&mut self, task: &str, router: &str, xml: &Document) -> bool {
         if self.nodes.is_local(router) {
-            let asker = Asker { system: system::TRANSITIONER.to_owned(), ..Asker::default() };
-            self.executors.invoke(self.rt, self.nodes, task, &asker, xml.root());
+            let requester =
+                Requester { system: system::TRANSITIONER.to_owned(), ..Requester::default() };
+            self.executors.invoke(self.rt, self.nodes, task, &requester, xml.root());
             return true;
         }
         let request = self.request(task, system::EXECUTOR, Some(router), xml);

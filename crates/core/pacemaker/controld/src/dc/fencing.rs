@@ -343,7 +343,7 @@ impl Fencing<'_> {
         );
     }
 
-    /// The digests tell the scheduler with which device parameters the node was unfenced.
+    /// The digests show the scheduler with which device parameters the node was unfenced.
     fn record_unfenced(&mut self, target: &str, action: &Action) {
         let time = self.rt.epoch_s().to_string();
         for (name, value) in [

@@ -181,7 +181,7 @@ impl DcJoin<'_> {
         }
     }
 
-    /// An incompatible node exits when it gets an offer, and only its own log would say why.
+    /// An incompatible node exits when it gets an offer, and only its own log would show why.
     pub(crate) fn warn_if_incompatible(&mut self, announcement: NodeRef<'_>) {
         let ours = self.fsm.feature_set();
         if let Some((name, theirs)) = announcement.attr("src").zip(announcement.attr("version"))

@@ -25,6 +25,7 @@ use crate::runtime::{Exit, Runtime, Timer};
 use crate::watchdog::WatchdogCheck;
 
 /// The directory of the scheduler's saved inputs. The controller saves one there after a crash.
+#[deprecated = "later:FOLDER=SCHEDULER_INPUT_DIR"]
 pub const FOLDER: &str = "/var/lib/pacemaker/pengine";
 /// How long a calculation may take before another node gets the chance to be DC.
 const TIMEOUT: Duration = Duration::from_secs(120);

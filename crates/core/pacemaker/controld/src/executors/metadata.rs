@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::local_resources::Describe;
+use crate::local_resources::MetadataQuery;
 use sansio::edge::{Child, ChildEvent, Output};
 
 use crate::runtime::Runtime;
@@ -20,7 +20,7 @@ pub(super) struct Completed {
 #[derive(Debug, Default)]
 pub(super) struct MetadataQueries {
     /// For each child: the node, and the query with the programs that are left to try.
-    running: BTreeMap<Child, (String, Describe)>,
+    running: BTreeMap<Child, (String, MetadataQuery)>,
     last_child: u64,
 }
 
@@ -30,7 +30,7 @@ impl MetadataQueries {
         &mut self,
         rt: &mut Runtime,
         node: String,
-        mut query: Describe,
+        mut query: MetadataQuery,
     ) -> Option<Completed> {
         if query.programs.is_empty() {
             let event = ChildEvent::SpawnFailed { errno: ENOENT, found: false };

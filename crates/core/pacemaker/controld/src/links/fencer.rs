@@ -68,7 +68,7 @@ pub(crate) struct FenceNotification {
     /// The client's node.
     pub(crate) origin: String,
     pub(crate) id: String,
-    /// How long ago the operation began. Other versions do not say.
+    /// How long ago the operation began. Other versions do not report it.
     pub(crate) age: Option<Duration>,
     pub(crate) result: FenceResult,
 }

@@ -1,136 +1,152 @@
-//! Changes of the CIB, and whether they have been made.
+//! Writes and deletes the node's resource history in the CIB, and tracks the pending requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::NodeId;
-use pcmk_proto::xml::Text;
+use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::Task;
 use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::local_resources::deletion::{Deletion, quoted};
-use crate::local_resources::entry::Writer;
+use crate::local_resources::deletion::Deletion;
+use crate::local_resources::entry::EntryWriter;
 use crate::local_resources::op::{Agent, Op};
 use crate::local_resources::output::{CibCall, CibRequest, Output, Xml};
 use crate::local_resources::resources::LocalResources;
+use crate::local_resources::xpath::quoted;
 
-/// Requests under way.
+/// The requests to the CIB manager that have no reply yet.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Writes {
-    pub(crate) last: u64,
-    open: BTreeSet<u64>,
-    /// Deletions that are to be allowed first.
-    pub(crate) trials: BTreeMap<u64, Deletion>,
+pub(crate) struct CibRequests {
+    /// The ID of the latest request.
+    pub(crate) last_id: u64,
+    /// The requests that change the CIB.
+    pending: BTreeSet<u64>,
+    /// The dry runs that check whether a user may delete a resource's history.
+    pub(crate) permission_checks: BTreeMap<u64, Deletion>,
 }
 
 impl LocalResources {
-    pub(crate) fn request(&mut self, call: CibCall, user: Option<String>, is_dry_run: bool) -> u64 {
-        self.writes.last += 1;
-        let id = self.writes.last;
+    /// Queues a request to the CIB manager, and returns its ID.
+    pub(crate) fn send_cib_request(
+        &mut self,
+        call: CibCall,
+        user: Option<String>,
+        is_dry_run: bool,
+    ) -> u64 {
+        self.cib_requests.last_id += 1;
+        let id = self.cib_requests.last_id;
         if !is_dry_run {
-            self.writes.open.insert(id);
+            self.cib_requests.pending.insert(id);
         }
-        let is_local = self.standing.has_no_primary;
+        let is_local = self.controller_state.has_no_primary;
         self.out.push_back(Output::Cib(CibRequest { id, call, user, is_local, is_dry_run }));
         id
     }
 
-    /// The CIB daemon's answer: 0, or a negative legacy return code.
-    pub fn cib_answered(&mut self, now: Now, id: u64, rc: i32) {
-        if let Some(deletion) = self.writes.trials.remove(&id) {
-            return self.tried(now, deletion, rc);
+    /// Handles the CIB manager's reply: 0, or a negative legacy return code.
+    pub(crate) fn on_cib_reply(&mut self, now: Now, id: u64, rc: i32) {
+        if let Some(deletion) = self.cib_requests.permission_checks.remove(&id) {
+            return self.on_permission_checked(now, deletion, rc);
         }
-        self.writes.open.remove(&id);
+        self.cib_requests.pending.remove(&id);
         if rc < 0 {
             let why = LegacyCode(rc).text();
             self.log(Level::Warning, format!("Resource history update {id} failed: {why}"));
         }
     }
 
-    /// Whether a change of the CIB has not been answered yet: a controller that
-    /// ends waits for it.
-    pub fn has_unwritten(&self) -> bool {
-        !self.writes.open.is_empty()
+    /// Whether a change of the CIB is still unconfirmed. The controller waits for that before it
+    /// exits.
+    pub(crate) fn has_unwritten(&self) -> bool {
+        !self.cib_requests.pending.is_empty()
     }
 
-    /// Writes an action into the history. `lock_s`: since when the resource is kept
-    /// for this node, 0: it is not.
+    /// Records an action in the CIB. `lock_s` is the time of the resource's shutdown lock, or 0 if
+    /// the action has none.
     pub(crate) fn write_entry(&mut self, op: &Op, agent: &Agent, lock_s: i64) {
-        let (mut text, resource) = self.history_update(&op.rsc, agent);
+        let (mut xml, resource) = self.history_update(&op.rsc, agent);
         if lock_s != 0 {
             let lock_s = if self.keeps_lock(op) { lock_s } else { 0 };
-            text.set_of(resource, "shutdown-lock", &lock_s.to_string());
+            xml.set_on(resource, "shutdown-lock", &lock_s.to_string());
         }
         if let Some(container) = op.meta("container") {
-            text.set_of(resource, "container", container);
+            xml.set_on(resource, "container", container);
         }
-        self.writer(agent, op, ORIGIN).add(&mut text, resource, op);
-        self.modify(text);
+        self.entry_writer(agent, op, UPDATE_ORIGIN).add(&mut xml, resource, op);
+        self.modify_status(xml);
     }
 
     /// A `<status>` for an update of one resource's history, and its `<lrm_resource>`.
-    pub(crate) fn history_update(&self, rsc: &str, agent: &Agent) -> (Text, NodeId) {
-        let mut text = Text::new("status");
-        let state = text.add(text.root(), "node_state");
+    pub(crate) fn history_update(&self, rsc: &str, agent: &Agent) -> (XmlBuilder, NodeId) {
+        let mut xml = XmlBuilder::new("status");
+        let state = xml.add_element(xml.root(), "node_state");
         if self.node.is_remote {
-            text.set_of(state, "remote_node", "true");
+            xml.set_on(state, "remote_node", "true");
         }
-        let resource = place(&mut text, state, &self.node.id, &self.node.name, rsc);
-        set_agent(&mut text, resource, agent);
-        (text, resource)
+        let resource = add_resource(&mut xml, state, &self.node.id, &self.node.name, rsc);
+        set_agent(&mut xml, resource, agent);
+        (xml, resource)
     }
 
-    pub(crate) fn modify(&mut self, status: Text) {
-        self.request(CibCall::Modify(Xml(status.into_document())), None, false);
+    pub(crate) fn modify_status(&mut self, status: XmlBuilder) {
+        self.send_cib_request(CibCall::Modify(Xml(status.into_document())), None, false);
     }
 
-    /// What writes entries of an action.
-    pub(crate) fn writer(&self, agent: &Agent, op: &Op, origin: &'static str) -> Writer<'_> {
-        let metadata = agent.is_described_for(&op.action).then(|| self.metadata.find(&agent.key()));
-        Writer {
+    /// The writer for an action's entries, with the agent's metadata if the action needs it.
+    pub(crate) fn entry_writer(
+        &self,
+        agent: &Agent,
+        op: &Op,
+        origin: &'static str,
+    ) -> EntryWriter<'_> {
+        let metadata =
+            agent.needs_metadata_for(&op.action).then(|| self.metadata.find(&agent.key()));
+        EntryWriter {
             node: &self.host.name,
             origin,
             metadata: metadata.flatten(),
-            dc_level: &self.standing.dc_level,
+            dc_feature_set: &self.controller_state.dc_feature_set,
         }
     }
 
-    /// A resource stays locked to a node that it left in order until it is active
-    /// there again.
+    /// Whether a shutdown lock stays. It does while results show the resource as cleanly stopped.
     fn keeps_lock(&self, op: &Op) -> bool {
         use pcmk_types::ocf::{NOT_RUNNING, OK};
-        let left = matches!((&op.action, op.exit), (Task::Stop, OK) | (Task::Monitor, NOT_RUNNING));
-        self.standing.keeps_locks && left
+        let is_stopped =
+            matches!((&op.action, op.exit), (Task::Stop, OK) | (Task::Monitor, NOT_RUNNING));
+        self.controller_state.has_shutdown_lock && is_stopped
     }
 
-    /// A result for somebody who waits, as a history of this one entry.
-    pub(crate) fn result(&self, op: &Op, agent: Option<&Agent>) -> Xml {
-        let mut text = Text::new("node_state");
-        let root = text.root();
-        let resource = place(&mut text, root, &self.node.id, &self.node.name, &op.rsc);
-        text.set_of(root, "crm-debug-origin", ANSWER);
-        let plain = Writer {
+    /// A `<node_state>` with only this result, for a direct reply to the requester.
+    pub(crate) fn direct_result(&self, op: &Op, agent: Option<&Agent>) -> Xml {
+        let mut xml = XmlBuilder::new("node_state");
+        let root = xml.root();
+        let resource = add_resource(&mut xml, root, &self.node.id, &self.node.name, &op.rsc);
+        xml.set_on(root, "crm-debug-origin", DIRECT_REPLY_ORIGIN);
+        let without_metadata = EntryWriter {
             node: &self.host.name,
-            origin: ANSWER,
+            origin: DIRECT_REPLY_ORIGIN,
             metadata: None,
-            dc_level: &self.standing.dc_level,
+            dc_feature_set: &self.controller_state.dc_feature_set,
         };
-        let writer = agent.map_or(plain, |agent| self.writer(agent, op, ANSWER));
-        writer.add(&mut text, resource, op);
-        Xml(text.into_document())
+        let writer = agent
+            .map_or(without_metadata, |agent| self.entry_writer(agent, op, DIRECT_REPLY_ORIGIN));
+        writer.add(&mut xml, resource, op);
+        Xml(xml.into_document())
     }
 
-    /// Deletes the entry of a recurring action; that of its last failure stays.
-    pub(crate) fn forget_entry_of(&mut self, op: &Op, call: i32) {
-        let mut text = Text::new(cib_status::Entry::ELEMENT);
-        text.number("call-id", call).set_some("transition-key", op.key.as_deref());
-        text.set("id", &op.name());
-        self.request(CibCall::Delete(Xml(text.into_document())), None, false);
+    /// Deletes the entry of a recurring action. The entry of its last failure stays.
+    pub(crate) fn delete_recurring_entry(&mut self, op: &Op, call: i32) {
+        let mut xml = XmlBuilder::new(cib_status::Entry::ELEMENT);
+        xml.set_number("call-id", call).set_opt("transition-key", op.transition_key.as_deref());
+        xml.set("id", &op.op_key());
+        self.send_cib_request(CibCall::Delete(Xml(xml.into_document())), None, false);
     }
 
-    /// Deletes an entry by its key, and by its call if there is one.
-    pub(crate) fn forget_entry(&mut self, rsc: &str, key: &str, call: i32) {
+    /// Deletes the entry with the ID `key`. If `call` is positive, its call ID must match too.
+    pub(crate) fn delete_entry(&mut self, rsc: &str, key: &str, call: i32) {
         let named = quoted(&self.node.name).zip(quoted(rsc)).zip(quoted(key));
         let Some(((node, rsc), key)) = named else { return };
         let call = if call > 0 { format!(" and @call-id='{call}'") } else { String::new() };
@@ -138,30 +154,31 @@ impl LocalResources {
             "/cib/status/node_state[@uname={node}]/lrm/lrm_resources/lrm_resource[@id={rsc}]\
              /lrm_rsc_op[@id={key}{call}]"
         );
-        self.request(CibCall::DeletePath { xpath, multiple: false }, None, false);
+        self.send_cib_request(CibCall::DeletePath { xpath, multiple: false }, None, false);
     }
 }
 
-const ORIGIN: &str = "do_update_resource";
-const ANSWER: &str = "controld_ack_event_directly";
+// The values of `crm-debug-origin`, which are the names of upstream's functions.
+const UPDATE_ORIGIN: &str = "do_update_resource";
+const DIRECT_REPLY_ORIGIN: &str = "controld_ack_event_directly";
 
-pub(crate) fn set_agent(text: &mut Text, resource: NodeId, agent: &Agent) {
-    text.set_of(resource, "type", &agent.name);
-    text.set_of(resource, "class", &agent.class);
+pub(crate) fn set_agent(xml: &mut XmlBuilder, resource: NodeId, agent: &Agent) {
+    xml.set_on(resource, "type", &agent.name);
+    xml.set_on(resource, "class", &agent.class);
     if let Some(provider) = &agent.provider {
-        text.set_of(resource, "provider", provider);
+        xml.set_on(resource, "provider", provider);
     }
 }
 
-/// The `<lrm_resource>` of a node's state.
-fn place(text: &mut Text, state: NodeId, id: &str, name: &str, rsc: &str) -> NodeId {
-    text.set_of(state, "id", id);
-    text.set_of(state, "uname", name);
-    text.set_of(state, "crm-debug-origin", ORIGIN);
-    let lrm = text.add(state, "lrm");
-    text.set_of(lrm, "id", id);
-    let resources = text.add(lrm, "lrm_resources");
-    let resource = text.add(resources, "lrm_resource");
-    text.set_of(resource, "id", rsc);
+/// Fills in a `<node_state>`, and returns the `<lrm_resource>` that it adds.
+fn add_resource(xml: &mut XmlBuilder, state: NodeId, id: &str, name: &str, rsc: &str) -> NodeId {
+    xml.set_on(state, "id", id);
+    xml.set_on(state, "uname", name);
+    xml.set_on(state, "crm-debug-origin", UPDATE_ORIGIN);
+    let lrm = xml.add_element(state, "lrm");
+    xml.set_on(lrm, "id", id);
+    let resources = xml.add_element(lrm, "lrm_resources");
+    let resource = xml.add_element(resources, "lrm_resource");
+    xml.set_on(resource, "id", rsc);
     resource
 }

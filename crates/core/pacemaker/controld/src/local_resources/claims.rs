@@ -1,38 +1,38 @@
-//! The controller's copy of the executor's claims, and their place in the history.
+//! The controller's copy of the executor's claims, and the history entries that represent them.
 
 use cib_status::{ClaimEntry, OwedNotification};
 use claims::{Call, Claim, Ledger, Outcome, Role, SECOND_PROBE, State, same_parameters};
 use ha_xml::{NodeId, NodeRef};
-use pcmk_proto::xml::Text;
+use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::key::{parse_transition_key, transition_key};
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
-use crate::local_resources::deletion::quoted;
-use crate::local_resources::entry::pending;
+use crate::local_resources::entry::mark_pending;
 use crate::local_resources::link;
 use crate::local_resources::op::{Agent, Op, Parameters};
 use crate::local_resources::output::CibCall;
-use crate::local_resources::resources::{Active, LocalResources, seconds};
+use crate::local_resources::resources::{ActiveOp, LocalResources, seconds};
+use crate::local_resources::xpath::quoted;
 
 /// Systole's message with a `migrate_from` that the receiver must not execute yet.
-pub const EXPECT_ARRIVAL: &str = "expect_arrival";
+pub(crate) const EXPECT_ARRIVAL: &str = "expect_arrival";
 
 impl LocalResources {
     /// [CLAIM-12] Keeps the parameters of a service whose migration to this node begins.
     pub(crate) fn expect_arrival(&mut self, action: Option<NodeRef<'_>>) {
         let rsc = action.and_then(|action| action.child("primitive")?.xml_id());
         if let Some((action, rsc)) = action.zip(rsc) {
-            let parameters = Op::read(action, rsc, &Task::MigrateFrom, None).of_agent();
+            let parameters = Op::read(action, rsc, &Task::MigrateFrom, None).agent_parameters();
             self.arrivals.insert(rsc.to_owned(), parameters);
         }
     }
 
     /// The parameters for an action that completes or undoes an announced migration.
     pub(crate) fn take_arrival(&mut self, rsc: &str, task: &Task) -> Option<Parameters> {
-        let ends_it = matches!(task, Task::MigrateFrom | Task::Stop | Task::Start);
-        ends_it.then(|| self.arrivals.remove(rsc))?.filter(|_| *task != Task::Start)
+        let ends_migration = matches!(task, Task::MigrateFrom | Task::Stop | Task::Start);
+        ends_migration.then(|| self.arrivals.remove(rsc))?.filter(|_| *task != Task::Start)
     }
 
     /// Reads a page of the executor's claims. The connection is ready after the last one.
@@ -49,18 +49,18 @@ impl LocalResources {
     }
 
     /// Whether the executor keeps claims and has none, or has started together with the controller.
-    pub fn is_empty_or_new(&self) -> bool {
+    pub(crate) fn is_empty_or_new(&self) -> bool {
         self.executor_keeps_claims && (self.executor_is_new || self.claims.iter().next().is_none())
     }
 
-    /// Takes the claims of a remote node. Its previous host may have reported their notifications.
+    /// Adopts the claims of a remote node. Its previous host may have reported their notifications.
     pub(crate) fn adopt_claims(&mut self, claims: Ledger) {
         self.claims = claims;
         self.reported_notifications = self.awaited_notifications().collect();
     }
 
     /// [CLAIM-7] The node was fenced, so its claims from before the fencing are void.
-    pub fn release_claims(&mut self) {
+    pub(crate) fn release_claims(&mut self) {
         for rsc in self.unverified_claims() {
             self.claims.release(&rsc);
             self.unregister_silently(&rsc, false);
@@ -68,21 +68,21 @@ impl LocalResources {
     }
 
     /// Writes the claims of a remote node whose history has just been erased.
-    pub fn write_claims(&mut self, now: Now) {
+    pub(crate) fn write_claims(&mut self, now: Now) {
         self.reported_notifications.clear();
         let all: Vec<String> = self.claims.iter().map(|(rsc, _)| rsc.to_owned()).collect();
         all.iter().for_each(|rsc| self.write_claim(now, rsc));
     }
 
     /// [CLAIM-10] Reports the post-notifications that a transition has ended without sending.
-    pub fn report_owed_notifications(&mut self) {
+    pub(crate) fn report_owed_notifications(&mut self) {
         let mut owed: Vec<_> = self.awaited_notifications().collect();
         owed.retain(|(key, nodes)| self.reported_notifications.get(key) != Some(nodes));
         for ((rsc, _), _) in owed {
             let Some(agent) = self.claims.get(&rsc).map(agent_of) else { continue };
-            let (mut text, resource) = self.history_update(&rsc, &agent);
-            self.add_owed_notifications(&mut text, resource, &rsc);
-            self.modify(text);
+            let (mut xml, resource) = self.history_update(&rsc, &agent);
+            self.add_owed_notifications(&mut xml, resource, &rsc);
+            self.modify_status(xml);
         }
     }
 
@@ -106,57 +106,62 @@ impl LocalResources {
 
     pub(crate) fn write_claim(&mut self, now: Now, rsc: &str) {
         let Some(claim) = self.claims.get(rsc) else { return };
-        let (mut text, resource) = self.history_update(rsc, &agent_of(claim));
-        self.add_claim(now, &mut text, resource, rsc);
-        self.add_migration(&mut text, resource, rsc);
-        self.add_owed_notifications(&mut text, resource, rsc);
-        self.modify(text);
+        let (mut xml, resource) = self.history_update(rsc, &agent_of(claim));
+        self.add_claim(now, &mut xml, resource, rsc);
+        self.add_migration(&mut xml, resource, rsc);
+        self.add_owed_notifications(&mut xml, resource, rsc);
+        self.modify_status(xml);
     }
 
-    /// [CLAIM-5] Adds the entry that stands for a claim until a probe has verified it.
-    pub(crate) fn add_claim(&self, now: Now, text: &mut Text, resource: NodeId, rsc: &str) {
+    /// [CLAIM-5] Adds the entry that represents a claim until a probe has verified it.
+    pub(crate) fn add_claim(&self, now: Now, xml: &mut XmlBuilder, resource: NodeId, rsc: &str) {
         let Some(claim) = self.claims.get(rsc).filter(|_| !mutant::active("CLAIM-5/remove")) else {
             return;
         };
         let is_promoted = claim.role == Role::Promoted;
         let entry = ClaimEntry { is_promoted, is_refreshed: claim.state == State::Refreshed };
-        entry.write(text.document_mut(), resource, rsc, &self.host.name, seconds(now));
+        entry.write(xml.document_mut(), resource, rsc, &self.host.name, seconds(now));
     }
 
     /// Restores the entry of a migration that has ended. The resource may be on its target.
-    pub(crate) fn add_migration(&self, text: &mut Text, resource: NodeId, rsc: &str) {
+    pub(crate) fn add_migration(&self, xml: &mut XmlBuilder, resource: NodeId, rsc: &str) {
         let Some(claim) = self.claims.get(rsc) else { return };
         let Some(migration) = &claim.migration else { return };
         let mut op = Op {
             rsc: rsc.to_owned(),
             action: Task::MigrateTo,
             parameters: claim.parameters.clone(),
-            begun_s: migration.began_s,
+            started_s: migration.began_s,
             ..Op::default()
         };
         op.parameters.insert("CRM_meta_migrate_source".to_owned(), migration.source.clone());
         op.parameters.insert("CRM_meta_migrate_target".to_owned(), migration.target.clone());
         match claim.state {
             State::Unfinished { timeout_ms: 0, .. } => {
-                op.set(ocf::UNKNOWN_ERROR, ExecStatus::Error, None);
+                op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::Error, None);
             }
             State::Unfinished { .. } => return,
             State::Settled | State::Refreshed => op.succeed(),
         }
-        self.writer(&agent_of(claim), &op, crate::local_resources::history::ORIGIN)
-            .add(text, resource, &op);
+        self.entry_writer(&agent_of(claim), &op, crate::local_resources::history::ORIGIN)
+            .add(xml, resource, &op);
     }
 
-    pub(crate) fn add_owed_notifications(&mut self, text: &mut Text, resource: NodeId, rsc: &str) {
+    pub(crate) fn add_owed_notifications(
+        &mut self,
+        xml: &mut XmlBuilder,
+        resource: NodeId,
+        rsc: &str,
+    ) {
         for (task, nodes) in
             self.claims.get(rsc).into_iter().flat_map(|it| &it.awaited_notifications)
         {
-            OwedNotification { task: task.clone(), nodes }.write(text.document_mut(), resource);
+            OwedNotification { task: task.clone(), nodes }.write(xml.document_mut(), resource);
             self.reported_notifications.insert((rsc.to_owned(), task.clone()), nodes.clone());
         }
     }
 
-    /// Applies the beginning of an action, or its result, as the executor does.
+    /// Applies an action's start or its result to the claim, as the executor does.
     pub(crate) fn update_claim(&mut self, op: &Op, agent: &Agent) {
         if op.interval_ms > 0 {
             return;
@@ -168,7 +173,7 @@ impl LocalResources {
             action: &op.action,
             parameters: &Vec::from_iter(op.parameters.clone()),
             timeout_ms: u32::try_from(op.timeout_ms).unwrap_or(0),
-            began_s: op.begun_s,
+            began_s: op.started_s,
         };
         match outcome(op) {
             None => self.claims.begin(&call),
@@ -185,7 +190,7 @@ impl LocalResources {
     /// the configured ones, it returns the others, for a second probe.
     pub(crate) fn aim_probe(&self, probe: &mut Op, agent: &Agent) -> Option<Parameters> {
         let claim = self.claims.get(&probe.rsc).filter(|_| probe.is_probe())?;
-        let configured = probe.of_agent();
+        let configured = probe.agent_parameters();
         if same_parameters(&claim.parameters, &configured)
             || agent_of(claim) != *agent
             || agent.is_connection()
@@ -196,10 +201,10 @@ impl LocalResources {
         let mut claimed = probe.parameters.clone();
         claimed.retain(|name, _| !configured.contains_key(name));
         claimed.extend(claim.parameters.clone());
-        // A start can have parameters of its own. Only other values show an edit.
+        // A start can have extra parameters, so only a changed value shows a configuration change.
         let mut shared = claim.parameters.clone();
         shared.retain(|name, _| configured.contains_key(name));
-        // After a refresh, a service that answers to the new parameters needs no restart.
+        // After a refresh, a service that the new parameters find active needs no restart.
         if claim.state == State::Refreshed || same_parameters(&shared, &configured) {
             return Some(claimed);
         }
@@ -208,7 +213,7 @@ impl LocalResources {
 
     /// Runs the second probe if the first has found nothing. Returns whether it did.
     pub(crate) fn probe_again(&mut self, first: &Op) -> bool {
-        let at = (first.rsc.clone(), first.call);
+        let at = (first.rsc.clone(), first.call_id);
         let is_needed = found_nothing(first) && !first.is_deleted && self.is_ready();
         let second =
             self.active.get_mut(&at).filter(|_| is_needed).and_then(|it| it.second_probe.take());
@@ -218,7 +223,7 @@ impl LocalResources {
             return false;
         };
         parameters.insert(SECOND_PROBE.to_owned(), "true".to_owned());
-        self.link.execute(&mut self.out, Active { op: Op { parameters, ..active.op }, ..active });
+        self.link.execute(&mut self.out, ActiveOp { op: Op { parameters, ..active.op }, ..active });
         true
     }
 
@@ -229,11 +234,11 @@ impl LocalResources {
             return;
         }
         if probe.parameters.contains_key(SECOND_PROBE) && self.claims.get(&probe.rsc).is_none() {
-            probe.set(ocf::NOT_RUNNING, ExecStatus::Done, None);
+            probe.set_result(ocf::NOT_RUNNING, ExecStatus::Done, None);
         }
-        let key = probe.key.as_deref().and_then(parse_transition_key);
+        let key = probe.transition_key.as_deref().and_then(parse_transition_key);
         if let Some((action, number, ocf::PROMOTED, dc)) = key.filter(|_| probe.exit == ocf::OK) {
-            probe.key = Some(transition_key(action, number, ocf::NOT_RUNNING, dc));
+            probe.transition_key = Some(transition_key(action, number, ocf::NOT_RUNNING, dc));
         }
     }
 
@@ -251,10 +256,11 @@ impl LocalResources {
         let exit = if *role == Role::Promoted { ocf::FAILED_PROMOTED } else { ocf::UNKNOWN_ERROR };
         let reason =
             format!("An earlier {action} did not complete, so the resource must be stopped");
-        probe.set(exit, ExecStatus::Done, Some(&reason));
+        probe.set_result(exit, ExecStatus::Done, Some(&reason));
     }
 
-    /// [CLAIM-11] Tells the DC how long a request can wait behind earlier actions of its resource.
+    /// [CLAIM-11] Reports to the DC how long a request may wait behind earlier actions of its
+    /// resource.
     pub(crate) fn announce_wait(&mut self, now: Now, request: &Op) {
         let earlier = self.in_flight(&request.rsc).filter(|op| op.interval_ms == 0);
         let known = earlier
@@ -264,10 +270,10 @@ impl LocalResources {
             Some(State::Unfinished { timeout_ms, .. }) => i32::try_from(*timeout_ms).unwrap_or(0),
             _ => 0,
         };
-        if known.max(inherited) > 0 && request.key.is_some() {
+        if known.max(inherited) > 0 && request.transition_key.is_some() {
             let mut notice = Op { queue_ms: known.max(inherited), ..request.clone() };
-            pending(&mut notice, seconds(now));
-            self.answer_transition(&notice, None);
+            mark_pending(&mut notice, seconds(now));
+            self.reply_to_dc(&notice, None);
         }
     }
 
@@ -281,15 +287,15 @@ impl LocalResources {
     /// Deletes the reported notifications that a resource no longer waits for.
     fn withdraw_notifications(&mut self, rsc: &str) {
         let claim = self.claims.get(rsc);
-        let is_over = |(of, task): &(String, Task), _: &mut String| {
+        let is_obsolete = |(of, task): &(String, Task), _: &mut String| {
             of == rsc && claim.is_none_or(|it| !it.awaited_notifications.contains_key(task))
         };
         for ((_, task), _) in
-            self.reported_notifications.extract_if(.., is_over).collect::<Vec<_>>()
+            self.reported_notifications.extract_if(.., is_obsolete).collect::<Vec<_>>()
         {
             if let Some((history, task)) = self.history_path(Some(rsc)).zip(quoted(task.as_str())) {
                 let xpath = format!("{history}/{}[@id={task}]", OwedNotification::ELEMENT);
-                self.request(CibCall::DeletePath { xpath, multiple: false }, None, false);
+                self.send_cib_request(CibCall::DeletePath { xpath, multiple: false }, None, false);
             }
         }
     }

@@ -1,5 +1,5 @@
-//! Connections to remote nodes (`ocf:pacemaker:remote`). The owner executes their actions instead
-//! of the executor, but they have a history like any other resource.
+//! Connection resources (`ocf:pacemaker:remote`). The controller's `remote` module executes their
+//! actions instead of the executor, but they have a history like any other resource.
 
 use std::time::Duration;
 
@@ -8,57 +8,55 @@ use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::local_resources::invoke::Held;
+use crate::local_resources::invoke::QueuedRequest;
 use crate::local_resources::link::State;
 use crate::local_resources::op::{Agent, Op};
 use crate::local_resources::output::Output;
-use crate::local_resources::resources::{Active, LocalResources, Node, seconds};
+use crate::local_resources::resources::{ActiveOp, LocalResources, Node, seconds};
 
 /// An action on a connection resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ConnectionAction {
-    /// The number that results and cancellations refer to.
-    pub call: i32,
+pub(crate) struct ConnectionAction {
+    /// The call ID, which results and cancellations refer to.
+    pub(crate) call: i32,
     /// The action's name, such as `start`.
-    pub task: Task,
+    pub(crate) task: Task,
     /// Zero for an action that does not recur.
-    pub interval: Duration,
+    pub(crate) interval: Duration,
     /// Zero if the action has none.
-    pub timeout: Duration,
+    pub(crate) timeout: Duration,
     /// `start-delay`
-    pub delay: Duration,
+    pub(crate) delay: Duration,
     /// The parameter `addr` or `server`.
-    pub server: Option<String>,
+    pub(crate) server: Option<String>,
     /// The parameter `port`, if it is valid.
-    pub port: Option<u16>,
-    /// The remote node runs in a resource of this cluster.
-    pub is_guest: bool,
+    pub(crate) port: Option<u16>,
+    /// Whether the node is a guest node.
+    pub(crate) is_guest: bool,
 }
 
-/// What the owner must do with a connection. Results come back by
+/// A request to the controller's `remote` module. Results come back through
 /// [`LocalResources::connection_result`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ConnectionRequest {
+pub(crate) enum ConnectionRequest {
     /// Execute an action. A recurring one may have several results.
     Execute(ConnectionAction),
-    /// End the recurring action with this number, and report it as cancelled in any case.
+    /// Cancel the recurring action with this call ID, and report it as cancelled in any case.
     Cancel(i32),
 }
 
 /// The result of a [`ConnectionAction`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConnectionResult {
+pub(crate) struct ConnectionResult {
     /// The OCF exit status.
-    pub exit: i32,
-    /// How the execution ended.
-    pub status: ExecStatus,
-    /// The exit reason.
-    pub reason: Option<String>,
+    pub(crate) exit: i32,
+    pub(crate) status: ExecStatus,
+    pub(crate) reason: Option<String>,
 }
 
-/// What becomes of the unfinished actions on a remote node when its connection ends.
+/// What happens to the pending actions on a remote node when its connection closes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PendingActions {
+pub(crate) enum PendingActions {
     /// They are recorded as failed.
     Fail,
     /// Nothing is recorded, because the node's history belongs to another controller now.
@@ -66,7 +64,7 @@ pub enum PendingActions {
 }
 
 impl ConnectionAction {
-    fn of(op: &Op, call: i32) -> Self {
+    fn new(op: &Op, call: i32) -> Self {
         let duration = |ms: i32| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
         let parameter = |name: &str| op.parameters.get(name).filter(|value| !value.is_empty());
         Self {
@@ -84,25 +82,32 @@ impl ConnectionAction {
 
 impl LocalResources {
     /// Records a result of the action `call` on the connection `rsc`.
-    pub fn connection_result(&mut self, now: Now, rsc: &str, call: i32, result: ConnectionResult) {
+    pub(crate) fn connection_result(
+        &mut self,
+        now: Now,
+        rsc: &str,
+        call: i32,
+        result: ConnectionResult,
+    ) {
         let Some(active) = self.active.get(&(rsc.to_owned(), call)) else { return };
         let mut op = active.op.clone();
         (op.exit, op.status, op.reason) = (result.exit, Some(result.status), result.reason);
         // A monitor's failure has the call ID of its success, so the scheduler orders them by time.
         let recurring = self.history.get(rsc).into_iter().flat_map(|record| &record.recurring);
-        let earlier = recurring.filter(|known| known.call == call).map(|known| known.changed_s + 1);
+        let earlier =
+            recurring.filter(|known| known.call_id == call).map(|known| known.changed_s + 1);
         op.changed_s = earlier.fold(seconds(now), i64::max);
-        self.ended(now, op, None, None);
+        self.on_result(now, op, None, None);
     }
 
     /// Records a failure of a connection that the history shows as healthy. It has no recurring
     /// monitor that could report the failure, or the monitor has not been started yet.
-    pub fn connection_failed(&mut self, now: Now, name: &str, why: &str) {
+    pub(crate) fn connection_failed(&mut self, now: Now, name: &str, why: &str) {
         let known = self.history.iter().find(|(rsc, _)| rsc.eq_ignore_ascii_case(name));
         let Some((rsc, record)) = known.filter(|(_, record)| record.agent.is_connection()) else {
             return;
         };
-        let call = |op: &Option<Op>| op.as_ref().map(|op| op.call);
+        let call = |op: &Option<Op>| op.as_ref().map(|op| op.call_id);
         let is_healthy = record.is_active()
             && (call(&record.failed) < call(&record.last)
                 || record.failed.as_ref().is_some_and(|op| op.exit == ocf::OK));
@@ -115,35 +120,35 @@ impl LocalResources {
         let mut op = Op {
             action: Task::Asyncmon,
             parameters: record.started_with.clone().unwrap_or_default(),
-            call: self.next_connection_call(&rsc),
+            call_id: self.next_connection_call(&rsc),
             rsc,
-            begun_s: seconds(now),
+            started_s: seconds(now),
             changed_s: seconds(now),
             ..Op::default()
         };
-        op.set(ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(why));
-        self.ended(now, op, Some(agent), None);
+        op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(why));
+        self.on_result(now, op, Some(agent), None);
     }
 
     /// Records a stop that no transition has requested: an unmanaged connection has ended.
-    pub fn connection_stopped(&mut self, now: Now, rsc: &str) {
+    pub(crate) fn connection_stopped(&mut self, now: Now, rsc: &str) {
         let record = self.history.get(rsc);
         let agent = record.map(|record| record.agent.clone());
         let mut op = Op {
             rsc: rsc.to_owned(),
             action: Task::Stop,
             parameters: record.and_then(|record| record.started_with.clone()).unwrap_or_default(),
-            call: self.next_connection_call(rsc),
-            begun_s: seconds(now),
+            call_id: self.next_connection_call(rsc),
+            started_s: seconds(now),
             ..Op::default()
         };
         op.succeed();
-        self.ended(now, op, agent, None);
+        self.on_result(now, op, agent, None);
     }
 
-    /// The owner has connected to the executor of this remote node and has registered there.
-    /// What was known from an earlier connection is dropped.
-    pub fn attach(&mut self, node: Node, claims: Ledger) {
+    /// The controller has connected to this remote node's executor and has registered there. The
+    /// history and metadata of an earlier connection are dropped.
+    pub(crate) fn attach(&mut self, node: Node, claims: Ledger) {
         self.node = node;
         self.adopt_claims(claims);
         self.history.clear();
@@ -153,31 +158,31 @@ impl LocalResources {
 
     /// The connection to this remote node has ended. Recurring actions that have a result do not
     /// fail with it, because their resources keep running if the connection can be recovered.
-    pub fn detach(&mut self, now: Now, pending: PendingActions) {
+    pub(crate) fn detach(&mut self, now: Now, pending: PendingActions) {
         if pending == PendingActions::Discard {
-            self.late.clear();
+            self.deferred_results.clear();
             self.active.clear();
-            self.held.clear();
+            self.queue.clear();
             self.link.close();
         }
-        self.finish_late(now, |_| true);
-        self.active.retain(|_, active| !active.is_known);
-        self.end_conversation(now, |_| true);
+        self.flush_deferred(now, |_| true);
+        self.active.retain(|_, active| !active.has_result);
+        self.close_link(now, |_| true);
     }
 
-    /// Whether nothing would be lost if this were dropped.
-    pub fn is_unused(&self) -> bool {
+    /// Whether this instance can be dropped without losing an output or a pending update.
+    pub(crate) fn is_unused(&self) -> bool {
         self.link.state == State::Off && self.out.is_empty() && !self.has_unwritten()
     }
 
     /// Runs an alert agent for an event on a remote node, see [`Output::Alert`].
-    pub fn run_alert(&mut self, order: &agents::alerts::Order) {
+    pub(crate) fn run_alert(&mut self, invocation: &agents::alerts::Order) {
         if self.link.state != State::Off {
-            self.link.alert(&mut self.out, order);
+            self.link.alert(&mut self.out, invocation);
         }
     }
 
-    /// Whether the owner executes the actions of this agent.
+    /// Whether the controller itself executes the actions of this agent.
     pub(crate) fn is_own_connection(&self, agent: &Agent) -> bool {
         agent.is_connection() && !self.node.is_remote
     }
@@ -188,20 +193,22 @@ impl LocalResources {
         let record = self.history.get(rsc).filter(|record| self.is_own_connection(&record.agent));
         record.is_some_and(|record| {
             let both = record.failed.as_ref().zip(record.last.as_ref());
-            both.is_some_and(|(failed, last)| failed.interval_ms > 0 && failed.call > last.call)
+            both.is_some_and(|(failed, last)| {
+                failed.interval_ms > 0 && failed.call_id > last.call_id
+            })
         })
     }
 
-    pub(crate) fn order_connection(&mut self, now: Now, active: Active) {
+    pub(crate) fn execute_connection_action(&mut self, now: Now, active: ActiveOp) {
         let rsc = active.op.rsc.clone();
         let call = self.next_connection_call(&rsc);
-        let request = ConnectionRequest::Execute(ConnectionAction::of(&active.op, call));
+        let request = ConnectionRequest::Execute(ConnectionAction::new(&active.op, call));
         self.out.push_back(Output::Connection { rsc, request });
-        self.ordered(now, active, call);
+        self.on_execute_reply(now, active, call);
     }
 
     pub(crate) fn cancel_connection(&mut self, op: &Op) {
-        let request = ConnectionRequest::Cancel(op.call);
+        let request = ConnectionRequest::Cancel(op.call_id);
         self.out.push_back(Output::Connection { rsc: op.rsc.clone(), request });
     }
 
@@ -214,19 +221,19 @@ impl LocalResources {
 
     /// A remote node cannot host a connection. A start fails in a way that makes the scheduler
     /// try another node instead of fencing this one.
-    pub(crate) fn refuse_connection(&mut self, now: Now, held: &Held) {
+    pub(crate) fn refuse_connection(&mut self, now: Now, queued: &QueuedRequest) {
         const WHY: &str = "A remote node cannot host the connection to another remote node";
-        self.log(Level::Info, format!("Not executing {} of {}: {WHY}", held.task(), held.rsc));
-        let (exit, status, why) = match held.task() {
-            Task::Monitor if held.interval_ms() == 0 => (ocf::NOT_RUNNING, ExecStatus::Done, ""),
+        self.log(Level::Info, format!("Not executing {} of {}: {WHY}", queued.task(), queued.rsc));
+        let (exit, status, why) = match queued.task() {
+            Task::Monitor if queued.interval_ms() == 0 => (ocf::NOT_RUNNING, ExecStatus::Done, ""),
             Task::Stop => (ocf::OK, ExecStatus::Done, ""),
             _ => (ocf::NOT_INSTALLED, ExecStatus::NotInstalled, WHY),
         };
-        self.pretend(now, held, exit, status, why);
+        self.complete_unexecuted(now, queued, exit, status, why);
     }
 
-    /// The scheduler orders a history by these numbers, so each exceeds those of simulated
-    /// failures, too.
+    /// The next call ID for a connection resource. The scheduler sorts a history by call ID, so it
+    /// must also exceed the IDs of simulated failures.
     fn next_connection_call(&mut self, rsc: &str) -> i32 {
         let recorded = self.history.get(rsc).map_or(0, |record| record.last_call);
         self.last_connection_call = self.last_connection_call.max(recorded).saturating_add(1);

@@ -1,4 +1,5 @@
-//! Forgetting resources: one after a cleanup or removal, all for a probe anew.
+//! Deletes resources from the executor and the history: one for a cleanup or after its removal from
+//! the configuration, or all for a reprobe.
 
 use std::collections::BTreeSet;
 
@@ -9,66 +10,72 @@ use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::local_resources::invoke::Held;
+use crate::local_resources::invoke::QueuedRequest;
 use crate::local_resources::op::Op;
-use crate::local_resources::output::{Answer, CibCall, Output};
-use crate::local_resources::resources::{Active, Asker, LocalResources};
+use crate::local_resources::output::{CibCall, DirectReply, Output};
+use crate::local_resources::resources::{ActiveOp, LocalResources, Requester};
+use crate::local_resources::xpath::quoted;
 
-/// EINPROGRESS: an action still runs.
+/// EINPROGRESS: the resource is unregistered, but one of its actions is still running.
 const IN_PROGRESS: i32 = -115;
 /// EACCES
-const NOT_ALLOWED: i32 = -13;
+const PERMISSION_DENIED: i32 = -13;
 
-/// A resource that is to be forgotten.
+/// A resource's deletion that is in progress.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Deletion {
     pub(crate) rsc: String,
-    /// Who hears of it; none: nobody has asked for this one.
-    pub(crate) told: Option<(Asker, Op)>,
+    /// The requester, and the `delete` action whose result it receives. `None` if the deletion is
+    /// part of a reprobe or of releasing claims.
+    pub(crate) reply_to: Option<(Requester, Op)>,
     /// Whether the resource's claim is kept until a probe has verified it.
     pub(crate) is_refresh: bool,
 }
 
 impl LocalResources {
-    /// `is_registered`: the executor knows the resource.
-    pub(crate) fn delete(&mut self, now: Now, held: &Held, is_registered: bool) {
-        let op = Op::read(held.action.root(), &held.rsc, &Task::Delete, None);
-        let (told, is_refresh) = (Some((held.asker.clone(), op)), !held.asker.is_transition());
-        let deletion = Deletion { rsc: held.rsc.clone(), told, is_refresh };
-        if !is_registered && self.claims.get(&held.rsc).is_none() {
-            // What does not exist is deleted.
-            self.registered.remove(&held.rsc);
-            return self.deleted(now, deletion, 0);
+    /// [LRM-8] Starts a deletion. `is_registered` is set if the executor knows the resource.
+    pub(crate) fn delete(&mut self, now: Now, queued: &QueuedRequest, is_registered: bool) {
+        let op = Op::read(queued.action.root(), &queued.rsc, &Task::Delete, None);
+        let (reply_to, is_refresh) =
+            (Some((queued.requester.clone(), op)), !queued.requester.is_transition());
+        let deletion = Deletion { rsc: queued.rsc.clone(), reply_to, is_refresh };
+        if !is_registered && self.claims.get(&queued.rsc).is_none() {
+            // Deleting a resource that does not exist succeeds.
+            self.registered.remove(&queued.rsc);
+            return self.complete_deletion(now, deletion, 0);
         }
-        if held.asker.is_privileged() {
+        if queued.requester.is_privileged() {
             return self.unregister(now, deletion);
         }
-        let Some(call) = self.history_of(&held.rsc) else {
-            return self.deleted(now, deletion, NOT_ALLOWED);
+        let Some(call) = self.history_deletion(&queued.rsc) else {
+            return self.complete_deletion(now, deletion, PERMISSION_DENIED);
         };
-        // Whether the access control lists let this user do it the CIB daemon says.
-        let id = self.request(call, held.asker.user.clone(), true);
-        self.writes.trials.insert(id, deletion);
+        // A dry run of the deletion makes the CIB manager check the user's ACLs.
+        let id = self.send_cib_request(call, queued.requester.user.clone(), true);
+        self.cib_requests.permission_checks.insert(id, deletion);
     }
 
     fn unregister(&mut self, now: Now, deletion: Deletion) {
         let rsc = deletion.rsc.clone();
         self.log(Level::Info, format!("Removing resource {rsc} from executor"));
-        let is_connection = self.agent(&rsc).is_some_and(|agent| self.is_own_connection(agent));
+        let is_connection =
+            self.registered_agent(&rsc).is_some_and(|agent| self.is_own_connection(agent));
         self.registered.remove(&rsc);
         self.override_claim(&rsc, deletion.is_refresh);
         if is_connection {
             self.drop_connection_monitors(&rsc);
-            return self.unregistered(now, deletion, IN_PROGRESS);
+            return self.on_unregistered(now, deletion, IN_PROGRESS);
         }
         self.link.unregister(&mut self.out, deletion);
     }
 
-    /// Unregisters a resource whose history the caller deals with.
+    /// Unregisters a resource without a reply to anyone. The caller deals with its history.
     pub(crate) fn unregister_silently(&mut self, rsc: &str, is_refresh: bool) {
         self.registered.remove(rsc);
-        self.link
-            .unregister(&mut self.out, Deletion { rsc: rsc.to_owned(), told: None, is_refresh });
+        self.link.unregister(
+            &mut self.out,
+            Deletion { rsc: rsc.to_owned(), reply_to: None, is_refresh },
+        );
     }
 
     /// Does to the controller's copy of a claim what an unregistration does to the executor's.
@@ -104,111 +111,118 @@ impl LocalResources {
             ),
         };
         let multiple = rsc.is_none() || !claimed.is_empty();
-        self.request(CibCall::DeletePath { xpath, multiple }, user, false);
+        self.send_cib_request(CibCall::DeletePath { xpath, multiple }, user, false);
     }
 
-    /// The CIB daemon has said whether a history may be deleted.
-    pub(crate) fn tried(&mut self, now: Now, deletion: Deletion, rc: i32) {
+    /// Continues a deletion after the dry run that has checked the user's permission.
+    pub(crate) fn on_permission_checked(&mut self, now: Now, deletion: Deletion, rc: i32) {
         if rc == 0 {
             return self.unregister(now, deletion);
         }
-        let Some((asker, mut op)) = deletion.told else { return };
-        let exit = if rc == NOT_ALLOWED { ocf::INSUFFICIENT_PRIV } else { ocf::UNKNOWN_ERROR };
-        op.set(exit, ExecStatus::Error, None);
-        self.answer(&asker, &op, None);
+        let Some((requester, mut op)) = deletion.reply_to else { return };
+        let exit =
+            if rc == PERMISSION_DENIED { ocf::INSUFFICIENT_PRIV } else { ocf::UNKNOWN_ERROR };
+        op.set_result(exit, ExecStatus::Error, None);
+        self.reply(&requester, &op, None);
     }
 
-    pub(crate) fn unregistered(&mut self, now: Now, deletion: Deletion, rc: i32) {
+    /// Handles the executor's reply to an unregistration.
+    pub(crate) fn on_unregistered(&mut self, now: Now, deletion: Deletion, rc: i32) {
         let is_busy = self.active.keys().any(|(rsc, _)| *rsc == deletion.rsc);
         match rc {
-            // The news of its end was faster than this answer.
-            IN_PROGRESS if !is_busy => self.deleted(now, deletion, 0),
+            // The running action's result has overtaken this reply.
+            IN_PROGRESS if !is_busy => self.complete_deletion(now, deletion, 0),
             IN_PROGRESS => {
                 let text =
                     format!("Deletion of resource '{}' from executor is pending", deletion.rsc);
                 self.log(Level::Info, text);
                 self.deletions.push(deletion);
             }
-            rc => self.deleted(now, deletion, rc),
+            rc => self.complete_deletion(now, deletion, rc),
         }
     }
 
-    /// An action under way has ended, and its resource can go.
-    pub(crate) fn finish_deletions(&mut self, now: Now, op: &Op) {
+    /// Completes the deletions that were waiting for the action `op`.
+    pub(crate) fn complete_waiting_deletions(&mut self, now: Now, op: &Op) {
         // The first run of a recurring action keeps the executor busy, too.
         if op.interval_ms != 0 && !op.is_deleted {
             return;
         }
-        let is_at_work = |active: &Active| active.op.rsc == op.rsc && active.op.interval_ms == 0;
-        if op.interval_ms != 0 && self.active.values().any(is_at_work) {
+        let is_running = |active: &ActiveOp| active.op.rsc == op.rsc && active.op.interval_ms == 0;
+        if op.interval_ms != 0 && self.active.values().any(is_running) {
             return;
         }
         let all = std::mem::take(&mut self.deletions);
         let (done, rest) = all.into_iter().partition(|deletion| deletion.rsc == op.rsc);
         self.deletions = rest;
         let done: Vec<Deletion> = done;
-        // A join since the refresh has told of the action as under way, and its end is not written.
-        if done.iter().any(|deletion| deletion.told.is_none()) && self.agent(&op.rsc).is_none() {
+        // A join since the reprobe may have written the action as pending. Its result is not
+        // recorded, so that entry would stay.
+        if done.iter().any(|deletion| deletion.reply_to.is_none())
+            && self.registered_agent(&op.rsc).is_none()
+        {
             self.erase_history(now, Some(&op.rsc), None);
         }
         for deletion in done {
-            self.deleted(now, deletion, 0);
+            self.complete_deletion(now, deletion, 0);
         }
     }
 
-    /// The executor has forgotten a resource, or could not (`rc`, negative).
-    pub(crate) fn deleted(&mut self, now: Now, deletion: Deletion, rc: i32) {
-        let Deletion { rsc, told, .. } = deletion;
-        let user = told.as_ref().and_then(|(asker, _)| asker.user.clone());
+    /// Completes a deletion and replies to its requester. `rc` is 0 if the executor has
+    /// unregistered the resource, and otherwise a negative legacy return code.
+    pub(crate) fn complete_deletion(&mut self, now: Now, deletion: Deletion, rc: i32) {
+        let Deletion { rsc, reply_to, .. } = deletion;
+        let user = reply_to.as_ref().and_then(|(requester, _)| requester.user.clone());
         if rc == 0 {
-            self.finish_late(now, |(op, _, _)| op.rsc == rsc);
-            // A resource that is there again has a history of its own.
-            if self.agent(&rsc).is_none() {
+            self.flush_deferred(now, |result| result.op.rsc == rsc);
+            // If the resource has been registered again, the cached history is the new one's.
+            if self.registered_agent(&rsc).is_none() {
                 self.history.remove(&rsc);
                 self.active.retain(|(name, _), _| *name != rsc);
             }
-            if told.is_some() {
+            if reply_to.is_some() {
                 self.erase_history(now, Some(&rsc), user);
             }
         } else {
             let why = LegacyCode(rc).text();
             self.log(Level::Warning, format!("Could not delete '{rsc}' from executor: {why}"));
         }
-        let Some((asker, mut op)) = told else { return };
-        let host = asker.host.as_deref().unwrap_or("localhost");
+        let Some((requester, mut op)) = reply_to else { return };
+        let host = requester.host.as_deref().unwrap_or("localhost");
         let not = if rc == 0 { "" } else { " not" };
-        let text = format!("Notifying {} on {host} that {rsc} was{not} deleted", asker.system);
+        let text = format!("Notifying {} on {host} that {rsc} was{not} deleted", requester.system);
         self.log(Level::Info, text);
         match rc {
             0 => op.succeed(),
-            NOT_ALLOWED => op.set(ocf::INSUFFICIENT_PRIV, ExecStatus::Error, None),
-            _ => op.set(ocf::UNKNOWN_ERROR, ExecStatus::Error, None),
+            PERMISSION_DENIED => op.set_result(ocf::INSUFFICIENT_PRIV, ExecStatus::Error, None),
+            _ => op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::Error, None),
         }
-        self.answer(&asker, &op, None);
-        if !asker.is_transition() {
-            self.out.push_back(Output::Refresh);
+        self.reply(&requester, &op, None);
+        if !requester.is_transition() {
+            self.out.push_back(Output::TriggerScheduler);
         }
     }
 
-    /// Forgets all, so that the scheduler looks at each resource anew.
-    pub(crate) fn reprobe(&mut self, now: Now, asker: &Asker) {
+    /// Deletes the history of all resources, so that the scheduler probes each of them again.
+    pub(crate) fn reprobe(&mut self, now: Now, requester: &Requester) {
         // The history of a lost remote node is the only reason to fence it before a recovery.
         if self.node.is_remote && !self.is_ready() {
             let text = format!("Not reprobing {}: the node is not connected here", self.node.name);
             self.log(Level::Error, text);
-            return self.acknowledge_reprobe(asker);
+            return self.acknowledge_reprobe(requester);
         }
-        // Written later, they would outlast the history that they belong to.
-        self.finish_late(now, |_| true);
+        // Write the deferred results first. Otherwise they would reappear after the erasure.
+        self.flush_deferred(now, |_| true);
         self.log(Level::Notice, "Forcing the status of all resources to be redetected".to_owned());
         let mut known: BTreeSet<String> = self.history.keys().cloned().collect();
         known.extend(self.unverified_claims());
         for rsc in known {
-            // Without its registration a remote node would be no member any more.
+            // A connection stays registered, because otherwise its remote node would leave the
+            // cluster.
             if self.recorded_agent(&rsc).is_some_and(|agent| agent.is_connection()) {
                 self.override_claim(&rsc, true);
             } else {
-                self.unregister(now, Deletion { rsc, told: None, is_refresh: true });
+                self.unregister(now, Deletion { rsc, reply_to: None, is_refresh: true });
             }
         }
         let is_all_claimed = self.history.keys().all(|rsc| self.claims.get(rsc).is_some());
@@ -216,23 +230,24 @@ impl LocalResources {
         self.erase_history(now, None, None);
         // If no resource's history is deleted, only this makes a DC without claims run the scheduler.
         if is_all_claimed && self.claims.iter().next().is_some() {
-            self.out.push_back(Output::Refresh);
+            self.out.push_back(Output::TriggerScheduler);
         }
-        self.acknowledge_reprobe(asker);
+        self.acknowledge_reprobe(requester);
     }
 
-    fn acknowledge_reprobe(&mut self, asker: &Asker) {
-        if !asker.is_transition() && asker.system != "pengine" {
-            self.out.push_back(Output::Tell(Answer {
-                host: asker.host.clone(),
-                system: asker.system.clone(),
+    fn acknowledge_reprobe(&mut self, requester: &Requester) {
+        if !requester.is_transition() && requester.system != "pengine" {
+            self.out.push_back(Output::Reply(DirectReply {
+                host: requester.host.clone(),
+                system: requester.system.clone(),
                 data: None,
             }));
         }
     }
 
-    /// The history of a resource on this node; none where no expression can name it.
-    fn history_of(&self, rsc: &str) -> Option<CibCall> {
+    /// The call that deletes a resource's history on this node, or `None` if XPath cannot quote a
+    /// name.
+    fn history_deletion(&self, rsc: &str) -> Option<CibCall> {
         Some(CibCall::DeletePath { xpath: self.history_path(Some(rsc))?, multiple: false })
     }
 
@@ -243,10 +258,4 @@ impl LocalResources {
             rsc.map_or(Some(String::new()), |rsc| Some(format!("[@id={}]", quoted(rsc)?)))?;
         Some(format!("//node_state[@uname={node}]/lrm/lrm_resources/lrm_resource{filter}"))
     }
-}
-
-/// A text as XPath has it, which cannot hold both kinds of quotes.
-pub(crate) fn quoted(text: &str) -> Option<String> {
-    let quote = ['\'', '"'].into_iter().find(|quote| !text.contains(*quote))?;
-    Some(format!("{quote}{text}{quote}"))
 }

@@ -1,9 +1,9 @@
-//! An action as an entry of the history: `<lrm_rsc_op>`.
+//! [LRM-4] Writes an action as a history entry, `<lrm_rsc_op>`.
 
 use agents::{Metadata, Parameter, Uniqueness};
 use cib_status::{Record, Times};
 use ha_xml::NodeId;
-use pcmk_proto::xml::Text;
+use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::key::{
     last_entry_id, last_failure_id, notify_key, op_key, unplanned_transition_key,
 };
@@ -12,65 +12,64 @@ use sched_model::digest::{filtered, of_exactly, of_parameters};
 
 use crate::local_resources::op::{Op, Parameters};
 
-/// Who writes an entry, and what is known beside the action.
+/// Writes entries. It holds what an entry needs besides the action itself.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Writer<'a> {
-    /// The node whose controller writes.
+pub(crate) struct EntryWriter<'a> {
+    /// The controller's own node, for `on_node`.
     pub(crate) node: &'a str,
     /// `crm-debug-origin`
     pub(crate) origin: &'static str,
-    /// What the agent says of itself, where the action depends on it.
+    /// The agent's metadata, if the action needs it and it is cached.
     pub(crate) metadata: Option<&'a Metadata>,
     /// The feature set of the DC.
-    pub(crate) dc_level: &'a str,
+    pub(crate) dc_feature_set: &'a str,
 }
 
-impl Writer<'_> {
-    /// Adds an action to a resource's entries, or renews those that it has. A
-    /// failure that is not of a recurring action is there twice: as the last
-    /// failure, and as the last action.
-    pub(crate) fn add(self, text: &mut Text, parent: NodeId, op: &Op) {
-        let op = told(op);
-        self.add_as(text, parent, &op, identity(&op));
+impl EntryWriter<'_> {
+    /// Adds an action to a resource's entries, or updates the entries with the same IDs. A failed
+    /// non-recurring action has two: the last failure and the last action.
+    pub(crate) fn add(self, xml: &mut XmlBuilder, parent: NodeId, op: &Op) {
+        let op = as_recorded(op);
+        self.add_as(xml, parent, &op, entry_identity(&op));
     }
 
     /// Adds an action only as the last failure.
-    pub(crate) fn add_failure(self, text: &mut Text, parent: NodeId, op: &Op) {
-        let (task, mut ids, reason) = identity(op);
+    pub(crate) fn add_failure(self, xml: &mut XmlBuilder, parent: NodeId, op: &Op) {
+        let (task, mut ids, reason) = entry_identity(op);
         ids.truncate(1);
-        self.add_as(text, parent, op, (task, ids, reason));
+        self.add_as(xml, parent, op, (task, ids, reason));
     }
 
-    /// Adds what was done last, whatever became of it, and no failure.
-    pub(crate) fn add_last(self, text: &mut Text, parent: NodeId, op: &Op) {
-        let (task, mut ids, reason) = identity(op);
+    /// Adds an action only as the last action, even if it has failed.
+    pub(crate) fn add_last(self, xml: &mut XmlBuilder, parent: NodeId, op: &Op) {
+        let (task, mut ids, reason) = entry_identity(op);
         let failure = last_failure_id(&op.rsc);
         ids.retain(|id| *id != failure);
-        self.add_as(text, parent, op, (task, ids, reason));
+        self.add_as(xml, parent, op, (task, ids, reason));
     }
 
     fn add_as(
         self,
-        text: &mut Text,
+        xml: &mut XmlBuilder,
         parent: NodeId,
         op: &Op,
         (task, ids, reason): (&Task, Vec<String>, Option<&str>),
     ) {
         let mut entry = None;
         for id in ids {
-            entry = Some(self.write(text, parent, op, &id, task, reason));
+            entry = Some(self.write(xml, parent, op, &id, task, reason));
         }
-        // Of two entries the last one has them.
+        // If there are two entries, only the second gets the digests.
         if let Some((entry, metadata)) = entry.zip(self.metadata) {
-            for (name, value) in digests(op, metadata, self.dc_level) {
-                text.set_of(entry, name, &value);
+            for (name, value) in digests(op, metadata, self.dc_feature_set) {
+                xml.set_on(entry, name, &value);
             }
         }
     }
 
     fn write(
         self,
-        text: &mut Text,
+        xml: &mut XmlBuilder,
         history: NodeId,
         op: &Op,
         id: &str,
@@ -79,10 +78,12 @@ impl Writer<'_> {
     ) -> NodeId {
         let level =
             op.parameters.get("crm_feature_set").map_or(FeatureSet::DEFAULT_TEXT, String::as_str);
-        let key =
-            op.key.clone().unwrap_or_else(|| unplanned_transition_key(op.call, op.expected()));
+        let key = op
+            .transition_key
+            .clone()
+            .unwrap_or_else(|| unplanned_transition_key(op.call_id, op.expected_exit()));
         let recurs = op.interval_ms != 0 && op.changed_s != 0;
-        let changed_s = if recurs { op.changed_s } else { op.begun_s };
+        let changed_s = if recurs { op.changed_s } else { op.started_s };
         let times = Times { changed_s, exec_ms: op.exec_ms, queue_ms: op.queue_ms };
         let migrates = op.action.is_migration();
         let all = op.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -92,7 +93,7 @@ impl Writer<'_> {
             task,
             interval_ms: op.interval_ms,
             transition_key: &key,
-            call_id: op.call.into(),
+            call_id: op.call_id.into(),
             rc: op.exit,
             status: op.status.unwrap_or(ExecStatus::Pending),
             origin: Some(self.origin),
@@ -104,12 +105,12 @@ impl Writer<'_> {
                 .map(|end| op.meta(end).filter(|_| migrates)),
             digest: Some(&of_parameters(all)),
         };
-        record.write(text.document_mut(), history)
+        record.write(xml.document_mut(), history)
     }
 }
 
-/// Notifications cannot fail.
-fn told(op: &Op) -> Op {
+/// Notifications cannot fail, so a completed one is recorded as a success.
+fn as_recorded(op: &Op) -> Op {
     let mut op = op.clone();
     if op.action == Task::Notify && op.status.is_some() {
         op.succeed();
@@ -117,9 +118,10 @@ fn told(op: &Op) -> Op {
     op
 }
 
-/// Under which action and which ids it is recorded, and the reason where it has
-/// failed. A reload that went well is a start or a promotion to the scheduler, else a monitor.
-fn identity(op: &Op) -> (&Task, Vec<String>, Option<&str>) {
+/// The task and the entry IDs under which an action is recorded, and its exit reason if it has
+/// failed. A reload is recorded as a start or a promotion if it was executed, and otherwise as a
+/// monitor.
+fn entry_identity(op: &Op) -> (&Task, Vec<String>, Option<&str>) {
     let task = match &op.action {
         _ if op.keeps_promotion => &Task::Promote,
         Task::Reload | Task::ReloadAgent if op.status == Some(ExecStatus::Done) => &Task::Start,
@@ -147,27 +149,31 @@ fn identity(op: &Op) -> (&Task, Vec<String>, Option<&str>) {
 
 /// The IDs of the entries that record a result. That of a failure comes first.
 pub(crate) fn entry_ids(op: &Op) -> Vec<String> {
-    identity(op).1
+    entry_identity(op).1
 }
 
-/// What the scheduler judges changed parameters by, beside the digest of all: names
-/// of those that need a restart with the digest of these, and names of private ones
-/// with the digest of all others. Of fence agents, too.
-fn digests(op: &Op, metadata: &Metadata, dc_level: &str) -> Vec<(&'static str, String)> {
+/// The attributes with which the scheduler classifies a parameter change, besides `op-digest`:
+/// - the names of the parameters that need a restart, and the digest of their values
+/// - the names of the private parameters, and the digest of all others
+///
+/// Fence agents get them too.
+fn digests(op: &Op, metadata: &Metadata, dc_feature_set: &str) -> Vec<(&'static str, String)> {
     let mut all = Vec::new();
     let can_reload = metadata.supports_reload_agent() || metadata.supports_legacy_reload();
     if op.interval_ms == 0 && can_reload {
-        let chosen: Vec<&Parameter> = listed(metadata, |one| needs_restart(metadata, one));
-        let values = chosen.iter().filter_map(|one| op.parameters.get_key_value(&one.name));
+        let chosen: Vec<&Parameter> =
+            matching_parameters(metadata, |parameter| needs_restart(metadata, parameter));
+        let values =
+            chosen.iter().filter_map(|parameter| op.parameters.get_key_value(&parameter.name));
         let digest = of_exactly(values.map(|(name, value)| (name.as_str(), value.as_str())));
-        all.push(("op-force-restart", words(&chosen)));
+        all.push(("op-force-restart", name_list(&chosen)));
         all.push(("op-restart-digest", digest));
     }
-    let private = listed(metadata, |one| one.private);
+    let private = matching_parameters(metadata, |parameter| parameter.private);
     if !private.is_empty() {
-        let open = not_private(op, metadata, dc_level);
-        let digest = of_exactly(open.iter().map(|(name, value)| (name.as_str(), value.as_str())));
-        all.push(("op-secure-params", words(&private)));
+        let public = public_parameters(op, metadata, dc_feature_set);
+        let digest = of_exactly(public.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+        all.push(("op-secure-params", name_list(&private)));
         all.push(("op-secure-digest", digest));
     }
     all
@@ -180,51 +186,54 @@ fn needs_restart(metadata: &Metadata, parameter: &Parameter) -> bool {
     parameter.uniqueness == Uniqueness::Alone
 }
 
-/// The last of the description first, as the reference lists them.
-fn listed(metadata: &Metadata, is_meant: impl Fn(&Parameter) -> bool) -> Vec<&Parameter> {
-    metadata.parameters.iter().rev().filter(|one| is_meant(one)).collect()
+/// The parameters that match, in the reverse order of the metadata, as upstream lists them.
+fn matching_parameters(
+    metadata: &Metadata,
+    is_match: impl Fn(&Parameter) -> bool,
+) -> Vec<&Parameter> {
+    metadata.parameters.iter().rev().filter(|parameter| is_match(parameter)).collect()
 }
 
-/// Names between blanks, one before and one behind: the scheduler looks for
-/// ` NAME `. Empty where there are none.
-fn words(parameters: &[&Parameter]) -> String {
+/// The names, separated and surrounded by spaces, because the scheduler searches for ` NAME `.
+/// Without parameters, the list is empty.
+fn name_list(parameters: &[&Parameter]) -> String {
     if parameters.is_empty() {
         return String::new();
     }
-    // The first blank is a word of its own to the reference, hence two.
-    let names: Vec<&str> = parameters.iter().map(|one| one.name.as_str()).collect();
+    // Upstream adds the first space as a word of its own, so there are two.
+    let names: Vec<&str> = parameters.iter().map(|parameter| parameter.name.as_str()).collect();
     format!("  {}  ", names.join(" "))
 }
 
-/// What may be seen: from 3.16.0 all but the private parameters, before only those
-/// that the agent describes.
-fn not_private(op: &Op, metadata: &Metadata, dc_level: &str) -> Parameters {
-    let is_new = FeatureSet::parse(dc_level).has_full_secure_digest();
-    let mut open = if is_new { filtered(op.parameters.clone()) } else { Parameters::new() };
+/// The parameters for the secure digest. From feature set 3.16.0, these are all but the private
+/// ones. Before it, they are only the public ones that the metadata lists.
+fn public_parameters(op: &Op, metadata: &Metadata, dc_feature_set: &str) -> Parameters {
+    let is_new = FeatureSet::parse(dc_feature_set).has_full_secure_digest();
+    let mut public = if is_new { filtered(op.parameters.clone()) } else { Parameters::new() };
     for parameter in &metadata.parameters {
         match op.parameters.get(&parameter.name) {
             Some(value) if !parameter.private => {
-                open.insert(parameter.name.clone(), value.clone());
+                public.insert(parameter.name.clone(), value.clone());
             }
             _ => {
-                open.remove(&parameter.name);
+                public.remove(&parameter.name);
             }
         }
     }
-    open
+    public
 }
 
-/// An action that has not ended is recorded with this.
-pub(crate) fn pending(op: &mut Op, now_s: i64) {
-    op.call = -1;
+/// Gives an action the values with which a pending one is recorded.
+pub(crate) fn mark_pending(op: &mut Op, now_s: i64) {
+    op.call_id = -1;
     op.exit = ocf::UNKNOWN;
     op.status = None;
     op.reason = None;
-    (op.begun_s, op.changed_s) = (now_s, now_s);
+    (op.started_s, op.changed_s) = (now_s, now_s);
 }
 
-/// Whether an exit status is for the scheduler to judge, although the executor
-/// calls it an error.
+/// Whether an exit status reports a resource's state instead of an error. The scheduler decides
+/// whether it is a failure, even if the executor has reported one.
 pub(crate) fn is_state(exit: i32) -> bool {
     const RUNNING_PROMOTED: i32 = 8;
     [ocf::NOT_RUNNING, RUNNING_PROMOTED, ocf::DEGRADED, ocf::DEGRADED_PROMOTED].contains(&exit)

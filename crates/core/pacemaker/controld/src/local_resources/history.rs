@@ -1,10 +1,10 @@
-//! What this node's resources have gone through, for DCs that do not know it.
+//! The controller's cache of its node's resource history, which it sends to the DC at a join.
 
 use std::collections::BTreeSet;
 
 use ha_xml::{NodeId, NodeRef};
-use pcmk_proto::executor::Data;
-use pcmk_proto::xml::Text;
+use pcmk_proto::executor::DataElement;
+use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::key::{last_failure_id, op_key};
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
@@ -12,32 +12,32 @@ use sansio::{Now, mutant};
 
 use crate::local_resources::cib::set_agent;
 use crate::local_resources::claims::agent_of;
-use crate::local_resources::deletion::quoted;
-use crate::local_resources::entry::{is_state, pending};
+use crate::local_resources::entry::{is_state, mark_pending};
 use crate::local_resources::op::{Agent, Op, Parameters};
 use crate::local_resources::output::{CibCall, Output, Xml};
 use crate::local_resources::resources::LocalResources;
+use crate::local_resources::xpath::quoted;
 
 pub(crate) const ORIGIN: &str = "build_active_RAs";
 
-/// What a resource has gone through.
+/// The cached results of one resource.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Record {
+pub(crate) struct ResourceHistory {
     pub(crate) agent: Agent,
     /// The last action that failed.
     pub(crate) failed: Option<Op>,
-    /// The last one that does not recur, whether it failed or not: what failed may have
-    /// changed something, also when its failure is forgotten.
+    /// The last non-recurring action, even if it failed. A failed action may have changed the
+    /// resource, so it stays here when its failure is cleared.
     pub(crate) last: Option<Op>,
-    /// Recurring ones, the newest first.
+    /// The latest result of each recurring action, the newest first.
     pub(crate) recurring: Vec<Op>,
     pub(crate) last_call: i32,
     /// The parameters that the agent has last accepted.
     pub(crate) started_with: Option<Parameters>,
 }
 
-impl Record {
-    /// Whether the resource may be active: what the last action says.
+impl ResourceHistory {
+    /// Whether the resource may be active, according to its last non-recurring action.
     pub(crate) fn is_active(&self) -> bool {
         let Some(last) = &self.last else { return false };
         match last.exit {
@@ -61,8 +61,8 @@ impl Record {
             && !mutant::active("LRM-15/remove")
     }
 
-    fn take(&mut self, op: &Op) {
-        self.last_call = op.call;
+    fn update(&mut self, op: &Op) {
+        self.last_call = op.call_id;
         if op.is_cancelled() && op.interval_ms > 0 {
             return self.drop_recurring(op);
         }
@@ -74,7 +74,7 @@ impl Record {
             let starts = [Task::Start, Task::Reload, Task::ReloadAgent, Task::Monitor];
             // A probe expects an inactive resource, so finding an active one counts as a failure.
             if (starts.contains(&op.action) && !op.has_failed()) || found_active(op) {
-                self.started_with = Some(op.of_agent());
+                self.started_with = Some(op.agent_parameters());
             }
         }
         if op.interval_ms > 0 {
@@ -86,17 +86,18 @@ impl Record {
     }
 
     fn drop_recurring(&mut self, op: &Op) {
-        self.recurring.retain(|known| known.name() != op.name());
+        self.recurring.retain(|known| known.op_key() != op.op_key());
     }
 }
 
 impl LocalResources {
-    pub(crate) fn remember(&mut self, agent: &Agent, op: &Op) {
+    /// Adds a result to the cached history.
+    pub(crate) fn cache_result(&mut self, agent: &Agent, op: &Op) {
         if op.action == Task::Notify {
             return;
         }
-        let fresh = || Record { agent: agent.clone(), ..Record::default() };
-        self.history.entry(op.rsc.clone()).or_insert_with(fresh).take(op);
+        let fresh = || ResourceHistory { agent: agent.clone(), ..ResourceHistory::default() };
+        self.history.entry(op.rsc.clone()).or_insert_with(fresh).update(op);
     }
 
     /// The last action of a resource that does not recur and has a result.
@@ -105,34 +106,34 @@ impl LocalResources {
     }
 
     /// The `<lrm>` that this node sends when it joins.
-    pub fn history(&mut self, now: Now) -> Xml {
-        let mut text = Text::new("lrm");
-        text.set("id", &self.node.id);
-        let list = text.add(text.root(), "lrm_resources");
-        let under_way = self.under_way();
+    pub(crate) fn history(&mut self, now: Now) -> Xml {
+        let mut xml = XmlBuilder::new("lrm");
+        xml.set("id", &self.node.id);
+        let list = xml.add_element(xml.root(), "lrm_resources");
+        let pending_ops = self.pending_ops();
         let mut names: BTreeSet<String> = self.history.keys().cloned().collect();
-        names.extend(under_way.iter().map(|(_, op)| op.rsc.clone()));
+        names.extend(pending_ops.iter().map(|(_, op)| op.rsc.clone()));
         names.extend(self.claims.iter().map(|(rsc, _)| rsc.to_owned()));
         self.reported_notifications.clear();
         for rsc in &names {
-            let pending = Vec::from_iter(under_way.iter().filter(|(_, op)| op.rsc == *rsc));
+            let pending = Vec::from_iter(pending_ops.iter().filter(|(_, op)| op.rsc == *rsc));
             let agent = self.recorded_agent(rsc).or_else(|| Some(pending.first()?.0.clone()));
             let Some(agent) = agent else { continue };
-            let resource = text.add(list, "lrm_resource");
-            text.set_of(resource, "id", rsc);
-            set_agent(&mut text, resource, &agent);
+            let resource = xml.add_element(list, "lrm_resource");
+            xml.set_on(resource, "id", rsc);
+            set_agent(&mut xml, resource, &agent);
             let pending = Vec::from_iter(pending.into_iter().map(|(_, op)| op));
-            self.add_entries(now, &mut text, resource, (rsc, &agent), &pending);
+            self.add_entries(now, &mut xml, resource, (rsc, &agent), &pending);
         }
-        Xml(text.into_document())
+        Xml(xml.into_document())
     }
 
     /// Writes all entries of a resource that has no action in flight.
     pub(crate) fn rewrite_history(&mut self, now: Now, rsc: &str) {
         let Some(agent) = self.recorded_agent(rsc) else { return };
-        let (mut text, resource) = self.history_update(rsc, &agent);
-        self.add_entries(now, &mut text, resource, (rsc, &agent), &[]);
-        self.modify(text);
+        let (mut xml, resource) = self.history_update(rsc, &agent);
+        self.add_entries(now, &mut xml, resource, (rsc, &agent), &[]);
+        self.modify_status(xml);
     }
 
     pub(crate) fn recorded_agent(&self, rsc: &str) -> Option<Agent> {
@@ -143,14 +144,14 @@ impl LocalResources {
     fn add_entries(
         &mut self,
         now: Now,
-        text: &mut Text,
+        xml: &mut XmlBuilder,
         resource: NodeId,
         (rsc, agent): (&str, &Agent),
         pending: &[&Op],
     ) {
         let (record, last) = (self.history.get(rsc), self.last_result(rsc));
         if let Some(container) = last.and_then(|last| last.meta("container")) {
-            text.set_of(resource, "container", container);
+            xml.set_on(resource, "container", container);
         }
         // [LRM-2] The claim keeps the role that a pending stop or demotion would hide. A new DC
         // probes it, and so waits for the action.
@@ -161,51 +162,51 @@ impl LocalResources {
             && !is_replaced
             && (last.is_none() || is_leaving_role && !agent.is_connection());
         if let Some(op) = record.and_then(|record| record.failed.as_ref()) {
-            self.writer(agent, op, ORIGIN).add_failure(text, resource, op);
+            self.entry_writer(agent, op, ORIGIN).add_failure(xml, resource, op);
         }
-        // A failure that was cleared does not come back as one.
+        // The last action is written without its failure entry, which may have been cleared.
         if let Some(op) =
             last.filter(|op| !shows_claim || op.action.as_str().starts_with("migrate_"))
         {
-            self.writer(agent, op, ORIGIN).add_last(text, resource, op);
+            self.entry_writer(agent, op, ORIGIN).add_last(xml, resource, op);
         }
         let recurring = record.into_iter().flat_map(|record| &record.recurring);
         let pending =
             pending.iter().copied().filter(|op| last.is_none() && !shows_claim || !hides_role(op));
         for op in recurring.chain(pending) {
-            self.writer(agent, op, ORIGIN).add(text, resource, op);
+            self.entry_writer(agent, op, ORIGIN).add(xml, resource, op);
         }
         if shows_claim {
-            self.add_claim(now, text, resource, rsc);
+            self.add_claim(now, xml, resource, rsc);
         }
         if last.is_none_or(|op| op.action != Task::MigrateTo) {
-            self.add_migration(text, resource, rsc);
+            self.add_migration(xml, resource, rsc);
         }
-        self.add_owed_notifications(text, resource, rsc);
+        self.add_owed_notifications(xml, resource, rsc);
     }
 
-    /// [LRM-2] Actions that have no entry but a pending one: a DC that does not know
-    /// of a start could order another one elsewhere.
-    fn under_way(&self) -> Vec<(Agent, Op)> {
+    /// [LRM-2] The actions without a result, marked as pending. A DC that is unaware of a start
+    /// could start the resource on another node.
+    fn pending_ops(&self) -> Vec<(Agent, Op)> {
         if mutant::active("LRM-2/remove") {
             return Vec::new();
         }
-        let ordered = self.link.ordered().filter(|_| !mutant::active("LRM-2/weaken"));
-        let all = self.active.values().chain(ordered);
-        let new = all.filter(|active| !active.is_known && active.op.is_recorded());
+        let unconfirmed = self.link.unconfirmed().filter(|_| !mutant::active("LRM-2/weaken"));
+        let all = self.active.values().chain(unconfirmed);
+        let new = all.filter(|active| !active.has_result && active.op.is_recorded());
         new.map(|active| {
             let mut op = active.op.clone();
-            let begun_s = op.begun_s;
-            pending(&mut op, begun_s);
+            let started_s = op.started_s;
+            mark_pending(&mut op, started_s);
             (active.agent.clone(), op)
         })
         .collect()
     }
 
-    /// The action `clear_failcount` of a transition, or a message with that
-    /// `crm_task`: its `<rsc_op>` names the resource, the node, and perhaps the
-    /// operation whose failures are meant.
-    pub fn clear_failures(&mut self, _: Now, action: NodeRef<'_>) {
+    /// [LRM-10] Handles a transition's `clear_failcount` action, or a message with that `crm_task`.
+    /// The `<rsc_op>` names the resource, the node, and optionally the operation whose failures are
+    /// cleared.
+    pub(crate) fn clear_failures(&mut self, _: Now, action: NodeRef<'_>) {
         let rsc = action.child("primitive").and_then(|rsc| rsc.attr("id"));
         let Some((rsc, node)) = rsc.zip(action.attr("on_node")) else {
             return self.log(
@@ -217,8 +218,8 @@ impl LocalResources {
             let text = format!("Not clearing the failure of {rsc}, which has yet to be recovered");
             return self.log(Level::Info, text);
         }
-        let parameters = action.child("attributes").map(Data::of);
-        let of = |name: &str| parameters.and_then(|all| all.text(name));
+        let parameters = action.child("attributes").map(DataElement::new);
+        let of = |name: &str| parameters.and_then(|all| all.attr(name));
         let task = of("CRM_meta_clear_failure_op").map(Task::from);
         let interval_ms =
             parameters.map_or(0, |all| all.milliseconds("CRM_meta_clear_failure_interval"));
@@ -238,13 +239,13 @@ impl LocalResources {
                 "/cib/status/node_state[@uname={node}]/lrm/lrm_resources/lrm_resource[@id={rsc}]\
                  /lrm_rsc_op[@id={last}{key}]"
             );
-            self.request(CibCall::DeletePath { xpath, multiple: false }, None, false);
+            self.send_cib_request(CibCall::DeletePath { xpath, multiple: false }, None, false);
         }
         if node.eq_ignore_ascii_case(&self.node.name)
             && let Some(record) = self.history.get_mut(rsc)
         {
-            let is_meant = |op: &Op| key.as_ref().is_none_or(|key| op.name() == *key);
-            record.failed = record.failed.take().filter(|op| !is_meant(op));
+            let is_cleared = |op: &Op| key.as_ref().is_none_or(|key| op.op_key() == *key);
+            record.failed = record.failed.take().filter(|op| !is_cleared(op));
         }
     }
 }
@@ -255,10 +256,10 @@ fn found_active(op: &Op) -> bool {
     op.action == Task::Monitor && op.status == Some(ExecStatus::Done) && is_active
 }
 
-/// [LRM-2] Whether a pending entry would take the place of the last result and tell the scheduler
-/// less: what is being demoted or stopped has its role until that has ended.
+/// [LRM-2] Whether a pending entry would replace the last result with less information. For
+/// example, a resource keeps its role until its demotion or stop has completed.
 fn hides_role(op: &Op) -> bool {
-    let tells =
+    let shows_role =
         matches!(op.action, Task::Start | Task::Promote | Task::MigrateTo | Task::MigrateFrom);
-    op.interval_ms == 0 && !tells
+    op.interval_ms == 0 && !shows_role
 }

@@ -1,4 +1,4 @@
-//! What the controller is asked to do with resources, and the order of it.
+//! Queues the requests about resources, and executes those of each resource in order.
 
 use std::collections::VecDeque;
 
@@ -12,43 +12,45 @@ use sansio::{Now, mutant};
 use crate::local_resources::claims::EXPECT_ARRIVAL;
 use crate::local_resources::link::State;
 use crate::local_resources::op::{Agent, Op};
-use crate::local_resources::output::{Answer, Output};
-use crate::local_resources::resources::{Asker, Invocation, LocalResources, Registration};
+use crate::local_resources::output::{DirectReply, Output};
+use crate::local_resources::resources::{Invocation, LocalResources, Registration, Requester};
 
-/// Requests that wait for something to be known; more are refused.
-const HELD_MOST: usize = 20_000;
+/// The limit on queued requests. Further ones are refused.
+const MAX_QUEUED_REQUESTS: usize = 20_000;
 
-/// What is wanted of a resource.
+/// The kind of a request about one resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Wanted {
-    /// An action of the agent.
+pub(crate) enum RequestKind {
+    /// Run an action of the agent.
     Execute,
-    /// A recurring action is to end.
+    /// Cancel a recurring action.
     Cancel,
-    /// The resource is to be forgotten.
+    /// Unregister the resource and delete its history.
     Delete,
-    /// It is to look as if it had failed.
+    /// Record a simulated failure.
     Fail,
 }
 
-/// A request that waits, or is being looked at.
+/// A request about one resource. It is queued while the resource's registration is unknown, or
+/// while it or an earlier request waits for metadata.
 #[derive(Clone, Debug)]
-pub(crate) struct Held {
+pub(crate) struct QueuedRequest {
     pub(crate) rsc: String,
-    pub(crate) wanted: Wanted,
-    pub(crate) asker: Asker,
+    pub(crate) kind: RequestKind,
+    pub(crate) requester: Requester,
+    /// The `<rsc_op>`.
     pub(crate) action: Document,
-    /// An agent is asked what it is, and the answer is needed first.
-    pub(crate) question: Option<u64>,
+    /// The ID of the metadata query that the request waits for.
+    pub(crate) metadata_query: Option<u64>,
 }
 
-impl Held {
-    /// Its `operation`.
+impl QueuedRequest {
+    /// The action's `operation` attribute.
     pub(crate) fn task(&self) -> Task {
         self.action.root().attr("operation").unwrap_or_default().into()
     }
 
-    /// Its interval; 0: once.
+    /// The action's interval, or 0 if it does not recur.
     pub(crate) fn interval_ms(&self) -> u32 {
         Op::read(self.action.root(), &self.rsc, &self.task(), None).interval_ms
     }
@@ -59,23 +61,23 @@ impl Held {
 }
 
 impl LocalResources {
-    /// A message about resources for this node.
-    pub fn invoke(&mut self, now: Now, request: &Invocation<'_>) {
-        let Invocation { task, asker, action } = *request;
-        let mut asker = asker.clone();
-        if asker.is_transition() {
-            // Whoever is the DC then gets the answer.
-            asker.host = None;
+    /// Handles a message about this node's resources.
+    pub(crate) fn invoke(&mut self, now: Now, request: &Invocation<'_>) {
+        let Invocation { task, requester, action } = *request;
+        let mut requester = requester.clone();
+        if requester.is_transition() {
+            // The reply goes to the node that is the DC by then.
+            requester.host = None;
         }
         let operation = action.and_then(|action| action.attr("operation")).map(Task::from);
-        let wanted = match (task, operation) {
+        let kind = match (task, operation) {
             ("lrm_refresh", _) | (_, Some(Task::ProbeComplete)) => return,
-            ("reprobe", _) | (_, Some(Task::Reprobe)) => return self.reprobe(now, &asker),
+            ("reprobe", _) | (_, Some(Task::Reprobe)) => return self.reprobe(now, &requester),
             (EXPECT_ARRIVAL, _) => return self.expect_arrival(action),
-            ("lrm_fail", _) => Wanted::Fail,
-            ("lrm_delete", _) | (_, Some(Task::Delete)) => Wanted::Delete,
-            (_, Some(Task::Cancel)) => Wanted::Cancel,
-            (_, Some(_)) => Wanted::Execute,
+            ("lrm_fail", _) => RequestKind::Fail,
+            ("lrm_delete", _) | (_, Some(Task::Delete)) => RequestKind::Delete,
+            (_, Some(Task::Cancel)) => RequestKind::Cancel,
+            (_, Some(_)) => RequestKind::Execute,
             (_, None) => {
                 let text = format!("Invalid execution request: unknown command '{task}'");
                 return self.log(Level::Error, text);
@@ -83,117 +85,129 @@ impl LocalResources {
         };
         let rsc = action.and_then(|action| action.child("primitive")?.attr("id"));
         let (Some(action), Some(rsc)) = (action, rsc.filter(|id| !id.is_empty())) else {
-            let text = format!("Ignoring '{task}' from {}: it names no resource", asker.system);
+            let text = format!("Ignoring '{task}' from {}: it names no resource", requester.system);
             return self.log(Level::Error, text);
         };
-        let held = Held {
+        let queued = QueuedRequest {
             rsc: rsc.to_owned(),
-            wanted,
-            asker,
+            kind,
+            requester,
             action: Document::from_node(action),
-            question: None,
+            metadata_query: None,
         };
         if self.link.state == State::Off {
-            return self.refuse(now, &held, NOT_CONNECTED);
+            return self.refuse(now, &queued, NOT_CONNECTED);
         }
-        if self.held.len() >= HELD_MOST {
-            return self.refuse(now, &held, "Too many requests are waiting for the executor");
+        if self.queue.len() >= MAX_QUEUED_REQUESTS {
+            return self.refuse(now, &queued, "Too many requests are waiting for the executor");
         }
-        self.held.push_back(held);
-        self.proceed(now, rsc);
+        self.queue.push_back(queued);
+        self.process_queue(now, rsc);
     }
 
-    /// [LRM-3] Does what can be done with a resource, in the order asked.
-    pub(crate) fn proceed(&mut self, now: Now, rsc: &str) {
-        let is_next = |held: &Held| {
-            let is_passed = held.question.is_some() && mutant::active("LRM-3/weaken");
-            held.rsc == rsc && !is_passed
+    /// [LRM-3] Executes a resource's queued requests in order, until one has to wait.
+    pub(crate) fn process_queue(&mut self, now: Now, rsc: &str) {
+        let is_next = |queued: &QueuedRequest| {
+            let is_overtaken = queued.metadata_query.is_some() && mutant::active("LRM-3/weaken");
+            queued.rsc == rsc && !is_overtaken
         };
-        let next = |all: &VecDeque<Held>| match mutant::active("LRM-3/remove") {
+        let next = |all: &VecDeque<QueuedRequest>| match mutant::active("LRM-3/remove") {
             true => all.iter().rposition(is_next),
             false => all.iter().position(is_next),
         };
-        while let Some(at) = next(&self.held) {
-            if self.held[at].question.is_some() {
+        while let Some(at) = next(&self.queue) {
+            if let Some(id) = self.queue[at].metadata_query {
+                debug_assert!(
+                    self.metadata_queries.is_running(id),
+                    "{rsc} waits for a completed query"
+                );
                 return;
             }
             match self.registered.get(rsc) {
-                Some(Registration::Asked) => return,
-                None => return self.ask_about(rsc),
-                Some(Registration::Absent | Registration::As(_)) => {}
+                Some(Registration::Querying) => return,
+                None => return self.query_registration(rsc),
+                Some(Registration::Absent | Registration::Registered(_)) => {}
             }
-            if self.needs_answer(at) {
+            if self.wait_for_metadata(at) {
                 return;
             }
-            let Some(held) = self.held.remove(at) else { return };
-            self.perform(now, held);
+            let Some(queued) = self.queue.remove(at) else { return };
+            self.dispatch(now, queued);
         }
     }
 
-    pub(crate) fn perform(&mut self, now: Now, held: Held) {
-        match (held.wanted, self.agent(&held.rsc).cloned()) {
-            (Wanted::Delete, agent) => self.delete(now, &held, agent.is_some()),
-            (Wanted::Cancel, _) => self.cancel(now, &held),
-            (Wanted::Execute, Some(agent)) => self.execute(now, &held, &agent),
-            (Wanted::Fail, Some(agent)) => self.fail(now, &held, &agent),
-            (Wanted::Execute | Wanted::Fail, None) => match self.agent_to_register(&held) {
-                Some(agent) if agent.is_connection() && self.node.is_remote => {
-                    self.refuse_connection(now, &held);
-                }
-                Some(agent) => {
-                    if !agent.is_connection() {
-                        self.link.register(&mut self.out, &held.rsc, &agent);
+    /// Executes a request. If the resource must be registered first, it does so and retries.
+    pub(crate) fn dispatch(&mut self, now: Now, queued: QueuedRequest) {
+        match (queued.kind, self.registered_agent(&queued.rsc).cloned()) {
+            (RequestKind::Delete, agent) => self.delete(now, &queued, agent.is_some()),
+            (RequestKind::Cancel, _) => self.cancel(&queued),
+            (RequestKind::Execute, Some(agent)) => self.execute(now, &queued, &agent),
+            (RequestKind::Fail, Some(agent)) => self.fail(now, &queued, &agent),
+            (RequestKind::Execute | RequestKind::Fail, None) => {
+                match self.agent_to_register(&queued) {
+                    Some(agent) if agent.is_connection() && self.node.is_remote => {
+                        self.refuse_connection(now, &queued);
                     }
-                    self.registered.insert(held.rsc.clone(), Registration::As(agent));
-                    let rsc = held.rsc.clone();
-                    self.held.push_front(held);
-                    self.proceed(now, &rsc);
+                    Some(agent) => {
+                        if !agent.is_connection() {
+                            self.link.register(&mut self.out, &queued.rsc, &agent);
+                        }
+                        self.registered.insert(queued.rsc.clone(), Registration::Registered(agent));
+                        let rsc = queued.rsc.clone();
+                        self.queue.push_front(queued);
+                        self.process_queue(now, &rsc);
+                    }
+                    None => {
+                        let text = format!("Invalid resource definition for {}", queued.rsc);
+                        self.log(Level::Error, text);
+                        let why = "Invalid resource definition";
+                        self.complete_unexecuted(
+                            now,
+                            &queued,
+                            ocf::NOT_CONFIGURED,
+                            ExecStatus::Error,
+                            why,
+                        );
+                    }
                 }
-                None => {
-                    let text = format!("Invalid resource definition for {}", held.rsc);
-                    self.log(Level::Error, text);
-                    let why = "Invalid resource definition";
-                    self.pretend(now, &held, ocf::NOT_CONFIGURED, ExecStatus::Error, why);
-                }
-            },
+            }
         }
     }
 
-    fn agent_to_register(&self, held: &Held) -> Option<Agent> {
-        self.claimed_agent(&held.rsc)
-            .filter(|_| held.task() != Task::Start)
-            .or_else(|| held.agent())
+    fn agent_to_register(&self, queued: &QueuedRequest) -> Option<Agent> {
+        self.claimed_agent(&queued.rsc)
+            .filter(|_| queued.task() != Task::Start)
+            .or_else(|| queued.agent())
     }
 
-    pub(crate) fn ask_about(&mut self, rsc: &str) {
-        self.registered.insert(rsc.to_owned(), Registration::Asked);
+    pub(crate) fn query_registration(&mut self, rsc: &str) {
+        self.registered.insert(rsc.to_owned(), Registration::Querying);
         self.link.info(&mut self.out, rsc);
     }
 
-    /// Whether a resource is registered, and with which agent: a running one keeps
-    /// the agent that it was started with.
-    pub(crate) fn informed(&mut self, now: Now, rsc: &str, rc: i32, reply: NodeRef<'_>) {
+    /// Handles the executor's reply to a query of a resource's registration. A resource that is
+    /// registered keeps its agent, because it may have been started with that one.
+    pub(crate) fn on_resource_info(&mut self, now: Now, rsc: &str, rc: i32, reply: NodeRef<'_>) {
         let agent = Reply(reply).agent().map(|RegisteredAgent { class, provider, name }| {
-            Registration::As(Agent { class, provider, name })
+            Registration::Registered(Agent { class, provider, name })
         });
         let found = agent.filter(|_| rc == 0).unwrap_or(Registration::Absent);
         self.registered.insert(rsc.to_owned(), found);
-        let known = std::mem::take(&mut self.early);
-        let (ended, early) = known.into_iter().partition(|op| op.rsc == rsc);
-        self.early = early;
-        let ended: Vec<Op> = ended;
-        for op in ended {
-            if let Some(agent) = self.agent(rsc).cloned()
-                && self.wants_answer(&agent, &op.action)
+        let all = std::mem::take(&mut self.early_results);
+        let (results, others): (Vec<Op>, _) = all.into_iter().partition(|op| op.rsc == rsc);
+        self.early_results = others;
+        for op in results {
+            if let Some(agent) = self.registered_agent(rsc).cloned()
+                && self.should_query_metadata(&agent, &op.action)
             {
-                self.ask_agent(&agent);
+                self.query_metadata(&agent);
             }
-            self.ended(now, op, None, None);
+            self.on_result(now, op, None, None);
         }
-        self.proceed(now, rsc);
+        self.process_queue(now, rsc);
     }
 
-    pub(crate) fn was_registered(&mut self, rsc: &str, rc: i32) {
+    pub(crate) fn on_resource_registered(&mut self, rsc: &str, rc: i32) {
         if rc == 0 {
             return;
         }
@@ -206,48 +220,49 @@ impl LocalResources {
         self.log(Level::Error, text);
     }
 
-    /// What waited can be done no more.
-    pub(crate) fn refuse_held(&mut self, now: Now) {
-        for held in std::mem::take(&mut self.held) {
-            self.refuse(now, &held, NOT_CONNECTED);
+    /// Refuses all queued requests, because the executor is disconnected.
+    pub(crate) fn refuse_queued(&mut self, now: Now) {
+        for queued in std::mem::take(&mut self.queue) {
+            self.refuse(now, &queued, NOT_CONNECTED);
         }
     }
 
-    /// Answers a request that nobody can carry out.
-    fn refuse(&mut self, now: Now, held: &Held, why: &str) {
-        match held.wanted {
-            Wanted::Execute => {
+    /// Fails a request that cannot be passed to the executor.
+    fn refuse(&mut self, now: Now, queued: &QueuedRequest, why: &str) {
+        match queued.kind {
+            RequestKind::Execute => {
                 let status = ExecStatus::NotConnected;
-                self.pretend(now, held, ocf::UNKNOWN_ERROR, status, why);
+                self.complete_unexecuted(now, queued, ocf::UNKNOWN_ERROR, status, why);
             }
             // [REM-12] A remote node's recurring actions have ended with its connection. In
             // maintenance mode, a failed cancel would be scheduled again at once, without end.
-            Wanted::Cancel if self.node.is_remote && self.link.state == State::Off => {
-                self.cancel(now, held);
+            RequestKind::Cancel if self.node.is_remote && self.link.state == State::Off => {
+                self.cancel(queued);
             }
-            Wanted::Cancel | Wanted::Delete | Wanted::Fail => {
-                let task = if held.wanted == Wanted::Delete { Task::Delete } else { held.task() };
-                let mut op = Op::read(held.action.root(), &held.rsc, &task, None);
-                op.set(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, Some(why));
-                self.answer(&held.asker, &op, None);
+            RequestKind::Cancel | RequestKind::Delete | RequestKind::Fail => {
+                let task =
+                    if queued.kind == RequestKind::Delete { Task::Delete } else { queued.task() };
+                let mut op = Op::read(queued.action.root(), &queued.rsc, &task, None);
+                op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, Some(why));
+                self.reply(&queued.requester, &op, None);
             }
         }
     }
 
-    /// Sends a result to whoever asked, beside the history.
-    pub(crate) fn answer(&mut self, asker: &Asker, op: &Op, agent: Option<&Agent>) {
-        let data = self.result(op, agent);
-        let system = if asker.system.is_empty() { "tengine" } else { &asker.system };
-        self.out.push_back(Output::Tell(Answer {
-            host: asker.host.clone(),
+    /// [LRM-7] Sends a result to the requester in a direct message.
+    pub(crate) fn reply(&mut self, requester: &Requester, op: &Op, agent: Option<&Agent>) {
+        let data = self.direct_result(op, agent);
+        let system = if requester.system.is_empty() { "tengine" } else { &requester.system };
+        self.out.push_back(Output::Reply(DirectReply {
+            host: requester.host.clone(),
             system: system.to_owned(),
             data: Some(data),
         }));
     }
 
-    /// Sends a result to the owner of the transition.
-    pub(crate) fn answer_transition(&mut self, op: &Op, agent: Option<&Agent>) {
-        self.answer(&Asker::default(), op, agent);
+    /// Sends a result to the DC in a direct message.
+    pub(crate) fn reply_to_dc(&mut self, op: &Op, agent: Option<&Agent>) {
+        self.reply(&Requester::default(), op, agent);
     }
 }
 

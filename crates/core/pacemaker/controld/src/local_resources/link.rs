@@ -1,4 +1,4 @@
-//! The conversation with the executor: each request has a response, in their order.
+//! Builds the requests to the executor, and matches its responses to them.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -7,34 +7,33 @@ use pcmk_proto::executor::{Action, Request, registration};
 use crate::local_resources::deletion::Deletion;
 use crate::local_resources::op::{Agent, Op};
 use crate::local_resources::output::Output;
-use crate::local_resources::resources::Active;
+use crate::local_resources::resources::ActiveOp;
 
-/// The sender that requests name.
+/// The value of `lrmd_origin` in requests.
 const ORIGIN: &str = "controller";
 
-/// How the connection stands.
+/// The state of the connection to the executor.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum State {
-    /// There is none.
     #[default]
     Off,
-    /// Signing on; requests may follow at once.
-    SigningOn,
-    /// Signed on.
+    /// The client registration or the reading of claims is in progress. Other requests may follow
+    /// at once.
+    Registering,
     Ready,
 }
 
-/// What a response is for.
+/// A request that awaits its response, with what is needed to handle that.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Asked {
-    SignOn,
+pub(crate) enum PendingRequest {
+    RegisterClient,
     Claims,
-    /// Whether a resource is registered, and with which agent.
+    /// A query of whether a resource is registered, and with which agent.
     Info(String),
     Register(String),
-    /// An action; its call has no number yet.
-    Execute(Box<Active>),
-    /// To end a recurring action.
+    /// An action that has no call ID yet.
+    Execute(Box<ActiveOp>),
+    /// The cancellation of a recurring action.
     Cancel {
         rsc: String,
         call: i32,
@@ -43,113 +42,116 @@ pub(crate) enum Asked {
     Alert(String),
 }
 
-/// The conversation.
+/// The client's side of the executor protocol. The caller transports the messages.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Link {
     pub(crate) state: State,
-    last: i32,
-    asked: BTreeMap<i32, Asked>,
+    last_id: i32,
+    pending: BTreeMap<i32, PendingRequest>,
 }
 
 impl Link {
-    /// The connection is there.
+    /// Registers on a new connection.
     pub(crate) fn open(&mut self, out: &mut VecDeque<Output>) {
-        self.state = State::SigningOn;
-        self.ask(out, Asked::SignOn, registration("crmd"));
+        self.state = State::Registering;
+        self.send(out, PendingRequest::RegisterClient, registration("crmd"));
     }
 
-    /// It is gone, and nothing will be answered any more. Returns what was asked.
-    pub(crate) fn close(&mut self) -> Vec<Asked> {
-        let asked = std::mem::take(&mut self.asked);
+    /// Resets the link after a disconnection, and returns the requests that will get no response.
+    pub(crate) fn close(&mut self) -> Vec<PendingRequest> {
+        let pending = std::mem::take(&mut self.pending);
         *self = Self::default();
-        asked.into_values().collect()
+        pending.into_values().collect()
     }
 
-    /// What a response is for; none for one that nobody waits for.
-    pub(crate) fn answered(&mut self, id: i32) -> Option<Asked> {
-        self.asked.remove(&id)
+    /// Removes and returns the request with this message ID, if it is pending.
+    pub(crate) fn take_request(&mut self, id: i32) -> Option<PendingRequest> {
+        self.pending.remove(&id)
     }
 
-    /// Whether an action like this has been ordered and has no number yet.
-    pub(crate) fn has_ordered(&self, op: &Op) -> bool {
-        self.asked.values().any(|asked| match asked {
-            Asked::Execute(known) => {
+    /// Whether a result could belong to a requested action that has no call ID yet.
+    pub(crate) fn is_unconfirmed(&self, op: &Op) -> bool {
+        self.pending.values().any(|request| match request {
+            PendingRequest::Execute(known) => {
                 let known = &known.op;
-                (&known.rsc, &known.action, known.interval_ms, &known.key)
-                    == (&op.rsc, &op.action, op.interval_ms, &op.key)
+                (&known.rsc, &known.action, known.interval_ms, &known.transition_key)
+                    == (&op.rsc, &op.action, op.interval_ms, &op.transition_key)
             }
             _ => false,
         })
     }
 
-    /// Actions that have been ordered and have no number yet.
-    pub(crate) fn ordered(&self) -> impl Iterator<Item = &Active> {
-        self.asked.values().filter_map(|asked| match asked {
-            Asked::Execute(active) => Some(&**active),
+    /// The requested actions that have no call ID yet.
+    pub(crate) fn unconfirmed(&self) -> impl Iterator<Item = &ActiveOp> {
+        self.pending.values().filter_map(|request| match request {
+            PendingRequest::Execute(active) => Some(&**active),
             _ => None,
         })
     }
 
-    /// The same, to be changed.
-    pub(crate) fn ordered_mut(&mut self) -> impl Iterator<Item = &mut Active> {
-        self.asked.values_mut().filter_map(|asked| match asked {
-            Asked::Execute(active) => Some(&mut **active),
+    pub(crate) fn unconfirmed_mut(&mut self) -> impl Iterator<Item = &mut ActiveOp> {
+        self.pending.values_mut().filter_map(|request| match request {
+            PendingRequest::Execute(active) => Some(&mut **active),
             _ => None,
         })
     }
 
-    fn ask(&mut self, out: &mut VecDeque<Output>, asked: Asked, text: String) {
-        self.last = self.last.checked_add(1).unwrap_or(1);
-        self.asked.insert(self.last, asked);
-        out.push_back(Output::Ask { id: self.last, text: text.into_bytes() });
+    fn send(&mut self, out: &mut VecDeque<Output>, request: PendingRequest, text: String) {
+        self.last_id = self.last_id.checked_add(1).unwrap_or(1);
+        self.pending.insert(self.last_id, request);
+        out.push_back(Output::ExecutorRequest { id: self.last_id, text: text.into_bytes() });
     }
 
     pub(crate) fn claims(&mut self, out: &mut VecDeque<Output>, after: &str) {
-        self.ask(out, Asked::Claims, Request::Claims(after).to_xml(ORIGIN));
+        self.send(out, PendingRequest::Claims, Request::Claims(after).to_xml(ORIGIN));
     }
 
     pub(crate) fn info(&mut self, out: &mut VecDeque<Output>, rsc: &str) {
-        self.ask(out, Asked::Info(rsc.to_owned()), Request::Info(rsc).to_xml(ORIGIN));
+        self.send(out, PendingRequest::Info(rsc.to_owned()), Request::Info(rsc).to_xml(ORIGIN));
     }
 
     pub(crate) fn register(&mut self, out: &mut VecDeque<Output>, rsc: &str, agent: &Agent) {
         let (class, provider) = (&agent.class, agent.provider.as_deref());
         let request = Request::Register { rsc, class, provider, agent: &agent.name };
-        self.ask(out, Asked::Register(rsc.to_owned()), request.to_xml(ORIGIN));
+        self.send(out, PendingRequest::Register(rsc.to_owned()), request.to_xml(ORIGIN));
     }
 
     pub(crate) fn unregister(&mut self, out: &mut VecDeque<Output>, deletion: Deletion) {
         let request = if deletion.is_refresh { Request::Refresh } else { Request::Unregister };
         let text = request(&deletion.rsc).to_xml(ORIGIN);
-        self.ask(out, Asked::Unregister(Box::new(deletion)), text);
+        self.send(out, PendingRequest::Unregister(Box::new(deletion)), text);
     }
 
-    pub(crate) fn execute(&mut self, out: &mut VecDeque<Output>, active: Active) {
+    pub(crate) fn execute(&mut self, out: &mut VecDeque<Output>, active: ActiveOp) {
         let op = &active.op;
         let parameters: Vec<_> = op.parameters.clone().into_iter().collect();
         let action = Action {
             rsc: &op.rsc,
             name: &op.action,
-            user_data: op.key.as_deref(),
+            user_data: op.transition_key.as_deref(),
             interval_ms: op.interval_ms,
             timeout_ms: op.timeout_ms,
             start_delay_ms: op.delay_ms,
             parameters: &parameters,
         };
         let text = Request::Execute(action).to_xml(ORIGIN);
-        self.ask(out, Asked::Execute(Box::new(active)), text);
+        self.send(out, PendingRequest::Execute(Box::new(active)), text);
     }
 
     pub(crate) fn cancel(&mut self, out: &mut VecDeque<Output>, op: &Op) {
         let request =
             Request::Cancel { rsc: &op.rsc, action: &op.action, interval_ms: op.interval_ms };
-        self.ask(out, Asked::Cancel { rsc: op.rsc.clone(), call: op.call }, request.to_xml(ORIGIN));
+        self.send(
+            out,
+            PendingRequest::Cancel { rsc: op.rsc.clone(), call: op.call_id },
+            request.to_xml(ORIGIN),
+        );
     }
 
-    pub(crate) fn alert(&mut self, out: &mut VecDeque<Output>, order: &agents::alerts::Order) {
-        let timeout_ms = i32::try_from(order.timeout_ms).unwrap_or(i32::MAX);
-        let (id, path, variables) = (&order.id, &order.path, &order.variables);
+    pub(crate) fn alert(&mut self, out: &mut VecDeque<Output>, invocation: &agents::alerts::Order) {
+        let timeout_ms = i32::try_from(invocation.timeout_ms).unwrap_or(i32::MAX);
+        let (id, path, variables) = (&invocation.id, &invocation.path, &invocation.variables);
         let request = Request::Alert { id, path, timeout_ms, variables };
-        self.ask(out, Asked::Alert(id.clone()), request.to_xml(ORIGIN));
+        self.send(out, PendingRequest::Alert(id.clone()), request.to_xml(ORIGIN));
     }
 }

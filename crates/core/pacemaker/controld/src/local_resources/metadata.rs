@@ -1,41 +1,45 @@
-//! What agents say of themselves. The controller asks them itself, as its own
-//! user: the executor hands nothing on.
+//! [LRM-5] Queries agents' metadata. The controller runs the agents itself, as its own user,
+//! instead of going through the executor.
 
 use std::collections::BTreeMap;
 
-use agents::standard::{Agent as Program, Standard};
-use agents::{AgentName, Metadata, Standard as Form, linux_ha};
+use agents::standard::{Agent as AgentProgram, Standard};
+use agents::{AgentName, Metadata, Standard as MetadataStandard, linux_ha};
 use pcmk_types::Task;
 use sansio::Now;
 use sansio::edge::{Care, Child, ChildEvent, Level, Spawn};
 
-use crate::local_resources::invoke::Wanted;
+use crate::local_resources::invoke::RequestKind;
 use crate::local_resources::op::{Agent, Op};
-use crate::local_resources::output::{Describe, Output};
+use crate::local_resources::output::{MetadataQuery, Output};
 use crate::local_resources::resources::LocalResources;
 
-/// How long an agent may take to describe itself.
+/// The timeout of a metadata query.
 const TIMEOUT_MS: u64 = 30_000;
-/// What is longer is no description.
-const SAID_MOST: u32 = 4 << 20;
-/// Where fence agents are.
-const FENCE_AGENTS: &str = "/usr/sbin";
+/// The limit on the size of an agent's metadata.
+const MAX_METADATA_BYTES: u32 = 4 << 20;
+const FENCE_AGENT_DIR: &str = "/usr/sbin";
 
-/// Agents that have been asked.
+/// The metadata queries that are running, with their agents.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Questions {
-    last: u64,
-    open: BTreeMap<u64, AgentName>,
+pub(crate) struct RunningQueries {
+    last_id: u64,
+    running: BTreeMap<u64, AgentName>,
 }
 
-impl Questions {
-    fn about(&self, agent: &AgentName) -> Option<u64> {
-        self.open.iter().find(|(_, asked)| *asked == agent).map(|(id, _)| *id)
+impl RunningQueries {
+    /// The ID of the running query for this agent.
+    fn running_for(&self, agent: &AgentName) -> Option<u64> {
+        self.running.iter().find(|(_, name)| *name == agent).map(|(id, _)| *id)
+    }
+
+    pub(crate) fn is_running(&self, id: u64) -> bool {
+        self.running.contains_key(&id)
     }
 }
 
 impl Agent {
-    /// By what its description is kept.
+    /// The agent's key in the metadata cache.
     pub(crate) fn key(&self) -> AgentName {
         AgentName {
             standard: self.class.clone(),
@@ -46,52 +50,57 @@ impl Agent {
 }
 
 impl LocalResources {
-    /// Whether an agent is to be asked: at each start, as it may have been replaced,
-    /// and where nothing is known of it.
-    pub(crate) fn wants_answer(&self, agent: &Agent, task: &Task) -> bool {
-        let is_news = *task == Task::Start || self.metadata.find(&agent.key()).is_none();
-        agent.is_described_for(task) && is_news
+    /// Whether an action calls for a metadata query: if nothing is cached, and at each start,
+    /// because the agent may have been replaced.
+    pub(crate) fn should_query_metadata(&self, agent: &Agent, task: &Task) -> bool {
+        let is_stale = *task == Task::Start || self.metadata.find(&agent.key()).is_none();
+        agent.needs_metadata_for(task) && is_stale
     }
 
-    /// Whether what is held at `at` cannot begin without an agent's answer: a
-    /// reload has one name or the other.
-    pub(crate) fn needs_answer(&mut self, at: usize) -> bool {
-        let held = &self.held[at];
-        let Some(agent) = self.agent(&held.rsc).cloned() else { return false };
-        let task = held.task();
-        if held.wanted != Wanted::Execute || !task.is_reload() || !self.wants_answer(&agent, &task)
+    /// Makes the queued request at index `at` wait for metadata if it cannot start without it, and
+    /// returns whether it does. Only a reload waits, because its name depends on the agent's
+    /// version.
+    pub(crate) fn wait_for_metadata(&mut self, at: usize) -> bool {
+        let queued = &self.queue[at];
+        let Some(agent) = self.registered_agent(&queued.rsc).cloned() else { return false };
+        let task = queued.task();
+        if queued.kind != RequestKind::Execute
+            || !task.is_reload()
+            || !self.should_query_metadata(&agent, &task)
         {
             return false;
         }
-        let question = self.ask_agent(&agent);
-        self.held[at].question = question;
-        question.is_some()
+        let metadata_query = self.query_metadata(&agent);
+        self.queue[at].metadata_query = metadata_query;
+        metadata_query.is_some()
     }
 
-    /// Asks an agent, unless it has been already; none: there is nobody to ask.
-    pub(crate) fn ask_agent(&mut self, agent: &Agent) -> Option<u64> {
+    /// Starts a query, unless one is running for the agent, and returns its ID. Returns `None` if
+    /// the agent's class has no metadata or its name is unsafe to run.
+    pub(crate) fn query_metadata(&mut self, agent: &Agent) -> Option<u64> {
         let key = agent.key();
-        if let Some(open) = self.questions.about(&key) {
-            return Some(open);
+        if let Some(id) = self.metadata_queries.running_for(&key) {
+            return Some(id);
         }
         let programs = self.programs(agent);
         if programs.is_empty() {
             return None;
         }
-        self.questions.last += 1;
-        let id = self.questions.last;
-        self.questions.open.insert(id, key);
-        self.out.push_back(Output::Describe(Describe { id, programs }));
+        self.metadata_queries.last_id += 1;
+        let id = self.metadata_queries.last_id;
+        self.metadata_queries.running.insert(id, key);
+        self.out.push_back(Output::QueryMetadata(MetadataQuery { id, programs }));
         Some(id)
     }
 
+    /// The commands that print the agent's metadata, one for each candidate path.
     fn programs(&self, agent: &Agent) -> Vec<Spawn> {
         let standard = Standard::from_name(&agent.class);
         let is_plain = |name: &str| !name.is_empty() && !name.contains('/') && name != "..";
         let provider = agent.provider.as_deref().unwrap_or_default();
-        let (names, arguments, said, env) = match standard {
+        let (names, arguments, stdin, env) = match standard {
             Some(Standard::Ocf) if is_plain(&agent.name) && is_plain(provider) => {
-                let program = Program { standard: Standard::Ocf, provider, name: &agent.name };
+                let program = AgentProgram { standard: Standard::Ocf, provider, name: &agent.name };
                 let (env, _) = program.environment(&self.places, &agent.name, &[]);
                 (program.programs(&self.places), vec![Task::MetaData.to_string()], "", env)
             }
@@ -103,10 +112,10 @@ impl LocalResources {
                 }
                 let arguments = vec!["-t".to_owned(), agent.name.clone(), "-m".to_owned()];
                 let env = self.places.environment.clone();
-                (vec![format!("{FENCE_AGENTS}/stonith")], arguments, "", env)
+                (vec![format!("{FENCE_AGENT_DIR}/stonith")], arguments, "", env)
             }
             Some(Standard::Stonith) if is_plain(&agent.name) => {
-                let program = format!("{FENCE_AGENTS}/{}", agent.name);
+                let program = format!("{FENCE_AGENT_DIR}/{}", agent.name);
                 let env = self.places.environment.clone();
                 (vec![program], Vec::new(), "action=metadata\n", env)
             }
@@ -117,26 +126,27 @@ impl LocalResources {
             program,
             args: arguments.clone(),
             env: env.clone(),
-            stdin: said.as_bytes().to_vec(),
+            stdin: stdin.as_bytes().to_vec(),
             timeout_ms: TIMEOUT_MS,
-            stdout_max: SAID_MOST,
+            stdout_max: MAX_METADATA_BYTES,
             care: Care::default(),
         };
         names.into_iter().map(spawn).collect()
     }
 
-    /// How the process of [`Output::Describe`] ended.
-    pub fn described(&mut self, now: Now, id: u64, event: &ChildEvent) {
-        let Some(agent) = self.questions.open.remove(&id) else { return };
-        let form = if agent.standard == "ocf" { Form::Ocf } else { Form::Other };
+    /// Handles the exit of the process that [`Output::QueryMetadata`] has started.
+    pub(crate) fn on_metadata(&mut self, now: Now, id: u64, event: &ChildEvent) {
+        let Some(agent) = self.metadata_queries.running.remove(&id) else { return };
+        let standard =
+            if agent.standard == "ocf" { MetadataStandard::Ocf } else { MetadataStandard::Other };
         let label = [&agent.standard, &agent.provider, &agent.name].map(String::as_str);
         let label = label.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(":");
-        match read(form, event) {
-            Ok(read) => {
-                for complaint in read.complaints {
-                    self.log(Level::Debug, format!("{label}: {complaint}"));
+        match parse_output(standard, event) {
+            Ok(parsed) => {
+                for warning in parsed.complaints {
+                    self.log(Level::Debug, format!("{label}: {warning}"));
                 }
-                self.metadata.keep(agent, read.metadata);
+                self.metadata.keep(agent, parsed.metadata);
             }
             Err(why) => {
                 let text = format!("Unable to update metadata for {label}: {why}");
@@ -144,56 +154,75 @@ impl LocalResources {
             }
         }
         let waiting: Vec<String> = self
-            .held
+            .queue
             .iter_mut()
-            .filter(|held| held.question == Some(id))
-            .map(|held| {
-                held.question = None;
-                held.rsc.clone()
+            .filter(|queued| queued.metadata_query == Some(id))
+            .map(|queued| {
+                queued.metadata_query = None;
+                queued.rsc.clone()
             })
             .collect();
-        let open = self.questions.clone();
-        self.finish_late(now, |(_, agent, _)| {
-            agent.as_ref().is_none_or(|agent| open.about(&agent.key()).is_none())
+        let queries = self.metadata_queries.clone();
+        self.flush_deferred(now, |result| {
+            result.agent.as_ref().is_none_or(|agent| queries.running_for(&agent.key()).is_none())
         });
         for rsc in waiting {
-            self.answered(now, &rsc);
+            self.resume_after_metadata(now, &rsc);
         }
     }
 
-    /// Goes on with what waited; an agent that gave no answer is not asked again for it.
-    fn answered(&mut self, now: Now, rsc: &str) {
-        let Some(at) = self.held.iter().position(|held| held.rsc == rsc) else { return };
-        if let Some(held) = self.held.remove(at) {
-            self.perform(now, held);
+    /// Resumes a resource's queue. The request that waited bypasses the check for metadata, so that
+    /// a failed query is not repeated for it.
+    fn resume_after_metadata(&mut self, now: Now, rsc: &str) {
+        let Some(at) = self.queue.iter().position(|queued| queued.rsc == rsc) else { return };
+        if let Some(queued) = self.queue.remove(at) {
+            self.dispatch(now, queued);
         }
-        self.proceed(now, rsc);
+        self.process_queue(now, rsc);
     }
 
-    /// Whether the entry of an ended action has to wait for the agent's answer.
-    pub(crate) fn is_being_described(&self, op: &Op, agent: Option<&Agent>) -> bool {
+    /// Whether an action's result must wait for a running query before it can be recorded.
+    pub(crate) fn awaits_metadata(&self, op: &Op, agent: Option<&Agent>) -> bool {
         let Some(agent) = agent else { return false };
-        agent.is_described_for(&op.action) && self.questions.about(&agent.key()).is_some()
+        agent.needs_metadata_for(&op.action)
+            && self.metadata_queries.running_for(&agent.key()).is_some()
     }
 }
 
-fn read(form: Form, event: &ChildEvent) -> Result<agents::Read, String> {
+/// Why a metadata query has failed.
+#[derive(Debug, thiserror::Error)]
+enum QueryError {
+    #[error(transparent)]
+    Invalid(#[from] agents::Broken),
+    #[error("the agent exited with status {0}")]
+    Exited(i32),
+    #[error("the agent was killed by signal {0}")]
+    Signalled(i32),
+    #[error("the agent timed out after {timeout_ms}ms")]
+    TimedOut { timeout_ms: u64 },
+    #[error("the agent is not installed")]
+    NotInstalled,
+    #[error("the agent could not be executed (errno {0})")]
+    SpawnFailed(i32),
+    /// The driver could not load a secret, for this reason.
+    #[error("{0}")]
+    NoSecret(String),
+}
+
+fn parse_output(
+    standard: MetadataStandard,
+    event: &ChildEvent,
+) -> Result<agents::Read, QueryError> {
     match event {
         ChildEvent::Exited { code: 0, said } => {
             let text = String::from_utf8_lossy(&said.stdout);
-            Metadata::read(form, &text).map_err(|why| why.to_string())
+            Ok(Metadata::read(standard, &text)?)
         }
-        ChildEvent::Exited { code, .. } => Err(format!("the agent exited with status {code}")),
-        ChildEvent::Signalled { signal, .. } => {
-            Err(format!("the agent was killed by signal {signal}"))
-        }
-        ChildEvent::TimedOut { .. } => Err(format!("the agent timed out after {TIMEOUT_MS}ms")),
-        ChildEvent::SpawnFailed { found: false, .. } => {
-            Err("the agent is not installed".to_owned())
-        }
-        ChildEvent::SpawnFailed { errno, .. } => {
-            Err(format!("the agent could not be executed (errno {errno})"))
-        }
-        ChildEvent::NoSecret { why } => Err(why.clone()),
+        ChildEvent::Exited { code, .. } => Err(QueryError::Exited(*code)),
+        ChildEvent::Signalled { signal, .. } => Err(QueryError::Signalled(*signal)),
+        ChildEvent::TimedOut { .. } => Err(QueryError::TimedOut { timeout_ms: TIMEOUT_MS }),
+        ChildEvent::SpawnFailed { found: false, .. } => Err(QueryError::NotInstalled),
+        ChildEvent::SpawnFailed { errno, .. } => Err(QueryError::SpawnFailed(*errno)),
+        ChildEvent::NoSecret { why } => Err(QueryError::NoSecret(why.clone())),
     }
 }

@@ -1,22 +1,30 @@
-//! A node's own resources, as its controller sees them.
+//! The controller's side of the executor: executes actions on a node's resources and records their
+//! results.
 //!
-//! The transition's owner says what is to be done with a resource; the executor
-//! does it; the CIB and the owner hear how it went. Between them stands one
-//! [`LocalResources`] for each executor: that of this node, and one for
-//! each remote node that is reached from here.
+//! The DC requests actions, the executor runs them, and the results reach the DC through the CIB.
+//! There is one [`LocalResources`] for the local executor, and one for each remote node whose
+//! connection this controller hosts. `crate::executors` owns them.
 //!
 //! ```text
-//!   messages `lrm_invoke`, `lrm_delete`, ... ─▶ invoke    Ask ─▶ executor
-//!   the executor's responses and events ─▶ response, event  Cib ─▶ CIB daemon
-//!   what an agent says of itself ─▶ described       Tell ─▶ whoever asked
+//!   inputs                                          outputs
+//!   invoke       ◀─ `lrm_invoke`, `lrm_delete`, …   Reply           ─▶ the requester
+//!   on_response, on_notification ◀─ the executor    ExecutorRequest ─▶ the executor
+//!   on_cib_reply ◀─ the CIB manager                 Cib             ─▶ the CIB manager
+//!   on_metadata  ◀─ an agent                        QueryMetadata   ─▶ an agent
 //! ```
 //!
-//! The owner feeds it, and takes all outputs after each call
-//! ([`LocalResources::poll_output`]). It waits for nothing by itself: there is no
-//! deadline here.
+//! The owner must drain [`LocalResources::poll_output`] after each call. This module has no timers.
 //!
-//! What is asked of one resource is done in the order asked. An agent is asked
-//! what it is while it works already: only the history needs to know.
+//! The requests for one resource are executed in order. An agent's metadata is queried while its
+//! action already runs, because only the history entry needs it.
+//!
+//! | module | job |
+//! |---|---|
+//! | `resources`, `op`, `output` | the state, an action, and the outputs |
+//! | `invoke`, `execute`, `results` | a request's way from the queue to its result |
+//! | `deletion`, `connection`, `shutdown` | cleanups, connection resources, and the exit |
+//! | `history`, `claims`, `reconcile` | what the node knows about its resources |
+//! | `link`, `metadata`, `cib`, `entry` | the executor, agents' metadata, and the CIB |
 //!
 //! `docs/spec/local-resources.md` has the rules.
 //!
@@ -28,29 +36,33 @@ mod cib;
 mod claims;
 mod connection;
 mod deletion;
-mod metadata;
 mod entry;
 mod execute;
 mod history;
 mod invoke;
-mod shutdown;
 mod link;
+mod metadata;
 mod op;
 mod output;
 mod reconcile;
 mod resources;
 mod results;
+mod shutdown;
 #[cfg(test)]
 mod tests;
+mod xpath;
 
-pub use self::claims::EXPECT_ARRIVAL;
-pub use connection::{ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions};
-pub use shutdown::Rest;
-pub use output::{Answer, CibCall, CibRequest, Describe, Output, Xml};
-pub use resources::{Asker, Invocation, LocalResources, Node, Standing};
+pub(crate) use self::claims::EXPECT_ARRIVAL;
+pub(crate) use connection::{
+    ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions,
+};
+pub(crate) use output::{CibCall, CibRequest, DirectReply, MetadataQuery, Output};
+pub(crate) use resources::{ControllerState, Invocation, LocalResources, Node, Requester};
+pub(crate) use shutdown::ShutdownStatus;
 
-/// The mutations of the specification.
-pub const MUTANTS: &[&str] = &[
+/// The mutants that the specification defines for this module.
+#[cfg(all(test, debug_assertions))]
+const MUTANTS: &[&str] = &[
     "CLAIM-5/remove",
     "CLAIM-5/weaken",
     "CLAIM-9/remove",

@@ -1,4 +1,4 @@
-//! What is wanted of others.
+//! The outputs of [`LocalResources`](super::LocalResources).
 
 use std::fmt;
 
@@ -8,9 +8,9 @@ use sansio::edge::{Level, Spawn};
 
 use crate::local_resources::connection::ConnectionRequest;
 
-/// An element with all that is in it, compared by its text.
+/// An XML document that is compared and printed as its text.
 #[derive(Clone)]
-pub struct Xml(pub Document);
+pub(crate) struct Xml(pub(crate) Document);
 
 impl fmt::Display for Xml {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -30,119 +30,99 @@ impl PartialEq for Xml {
     }
 }
 
-/// What the owner does next.
+/// What the owner of a [`LocalResources`](super::LocalResources) must do next.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Output {
-    /// Send this to the executor as request `id`, with the flag that a response
-    /// is wanted; the response comes back by
-    /// [`response`](crate::local_resources::LocalResources::response).
-    Ask {
-        /// Number of the request on this connection, from 1.
+pub(crate) enum Output {
+    /// Send a request to the executor, ask for a response, and pass that to
+    /// [`on_response`](super::LocalResources::on_response).
+    ExecutorRequest {
+        /// The IPC message ID, which counts from 1 on each connection.
         id: i32,
-        /// Its text.
+        /// The request's XML.
         text: Vec<u8>,
     },
-    /// Ask an agent what it is; answered by
-    /// [`described`](crate::local_resources::LocalResources::described).
-    Describe(Describe),
+    /// Run an agent for its metadata, and pass the exit to
+    /// [`on_metadata`](super::LocalResources::on_metadata).
+    QueryMetadata(MetadataQuery),
     /// Act on the connection to a remote node.
     Connection {
         /// The connection resource, whose ID is the node's name.
         rsc: String,
-        /// What to do.
         request: ConnectionRequest,
     },
-    /// Alert agents run on the cluster node: pass this to its
-    /// [`run_alert`](crate::local_resources::LocalResources::run_alert).
+    /// Alert agents run on the cluster node, so pass this to that node's
+    /// [`run_alert`](super::LocalResources::run_alert).
     Alert(agents::alerts::Order),
-    /// Ask the CIB daemon; answered by
-    /// [`cib_answered`](crate::local_resources::LocalResources::cib_answered).
+    /// Send a request to the CIB manager, and pass the result to
+    /// [`on_cib_reply`](super::LocalResources::on_cib_reply).
     Cib(CibRequest),
-    /// Send a message to whoever asked for something.
-    Tell(Answer),
-    /// Resources were cleaned up by somebody other than the scheduler, which has
-    /// to look again: set the cluster option `last-lrm-refresh` to the present
-    /// (seconds since 1970).
-    Refresh,
-    /// Have the attribute manager forget failures.
+    /// Send a direct message to a requester.
+    Reply(DirectReply),
+    /// A client has cleaned up resources. Set the cluster option `last-lrm-refresh` to the current
+    /// time, so that the DC runs the scheduler.
+    TriggerScheduler,
+    /// Have the attribute manager clear a resource's failures on a node.
     ClearFailures {
-        /// The name of the node.
         node: String,
-        /// The resource.
         rsc: String,
-        /// Of this action alone.
+        /// Clear only the failures of this action.
         action: Option<Task>,
-        /// In milliseconds; counts where there is an action.
+        /// The interval of `action`, if there is one.
         interval_ms: u32,
-        /// The node is a remote one.
         is_remote: bool,
     },
-    /// The controller itself has failed (`I_FAIL`): the executor of this node
-    /// does not do what it is asked.
-    Failed {
-        /// Why, for the log.
-        why: String,
-    },
-    /// Say something to the administrator.
-    Log {
-        /// How important it is.
-        level: Level,
-        /// What happened.
-        text: String,
-    },
+    /// The local executor has rejected a request, so the controller must fail (upstream's
+    /// `I_FAIL`).
+    Failed { why: String },
+    /// Write a line to the log.
+    Log { level: Level, text: String },
 }
 
-/// A question to an agent.
+/// A query of an agent's metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Describe {
-    /// The number of the question; that of the child process within the request
-    /// is the owner's to set.
-    pub id: u64,
-    /// What to run. Where the first is not there, the next is tried.
-    pub programs: Vec<Spawn>,
+pub(crate) struct MetadataQuery {
+    /// The query's ID.
+    pub(crate) id: u64,
+    /// The commands to try in order, until one exists. The owner assigns their child IDs.
+    pub(crate) programs: Vec<Spawn>,
 }
 
 /// A request to the CIB daemon.
 #[derive(Clone, Debug, PartialEq)]
-pub struct CibRequest {
-    /// Number of the request, from 1; the answer names it.
-    pub id: u64,
-    /// What to do.
-    pub call: CibCall,
-    /// On whose behalf, where that is not the controller: the access control
-    /// lists count.
-    pub user: Option<String>,
-    /// Change this node's copy alone, as there is no primary (`cib_scope_local`).
-    pub is_local: bool,
-    /// Only see whether it would be done (`cib_dryrun`).
-    pub is_dry_run: bool,
+pub(crate) struct CibRequest {
+    /// The request's ID, which counts from 1.
+    pub(crate) id: u64,
+    pub(crate) call: CibCall,
+    /// The user whose ACLs apply, if the request is not the controller's own.
+    pub(crate) user: Option<String>,
+    /// Change only the local CIB, because there is no primary (`cib_scope_local`).
+    pub(crate) is_local: bool,
+    /// Only check whether the change is permitted (`cib_dryrun`).
+    pub(crate) is_dry_run: bool,
 }
 
-/// What the CIB daemon is asked to do.
+/// A change of the CIB's status section.
 #[derive(Clone, Debug, PartialEq)]
-pub enum CibCall {
+pub(crate) enum CibCall {
     /// `cib_modify` with this content of `<status>`.
     Modify(Xml),
     /// `cib_delete` in `<status>` of the element that has these attributes.
     Delete(Xml),
-    /// `cib_delete` of what an expression finds (`cib_xpath`).
+    /// `cib_delete` of what an XPath expression matches (`cib_xpath`).
     DeletePath {
-        /// The expression.
         xpath: String,
-        /// All that it finds, not the first alone (`cib_multiple`).
+        /// Delete all matches, not only the first (`cib_multiple`).
         multiple: bool,
     },
 }
 
-/// A message of the controller to whoever asked: `crm_task` is `invoke_lrm`, and
-/// it comes from the system `lrmd`.
+/// A direct reply to a requester. It is sent as an `lrm_invoke` message from the system `lrmd`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answer {
-    /// The node; none: the DC for the system `tengine`, else this node.
-    pub host: Option<String>,
-    /// The system: `tengine`, or the client of a controller.
-    pub system: String,
-    /// A `<node_state>` with the result as a history entry; none says that all is
-    /// done.
-    pub data: Option<Xml>,
+pub(crate) struct DirectReply {
+    /// The requester's node. `None` means the DC for the system `tengine`, and otherwise this node.
+    pub(crate) host: Option<String>,
+    /// The recipient: `tengine`, or a client of a controller.
+    pub(crate) system: String,
+    /// A `<node_state>` with the result as a history entry, or `None` for a plain acknowledgement.
+    pub(crate) data: Option<Xml>,
 }

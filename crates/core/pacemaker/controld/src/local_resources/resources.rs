@@ -1,4 +1,4 @@
-//! The resources of one executor: what is known, and the ways in and out.
+//! The state of one executor's resources, and the handling of that executor's messages.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -14,66 +14,64 @@ use pcmk_types::time::{Here, Time};
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::local_resources::cib::Writes;
+use crate::local_resources::cib::CibRequests;
 use crate::local_resources::deletion::Deletion;
-use crate::local_resources::metadata::Questions;
-use crate::local_resources::history::Record;
-use crate::local_resources::invoke::Held;
-use crate::local_resources::link::{Asked, Link, State};
+use crate::local_resources::history::ResourceHistory;
+use crate::local_resources::invoke::QueuedRequest;
+use crate::local_resources::link::{Link, PendingRequest, State};
+use crate::local_resources::metadata::RunningQueries;
 use crate::local_resources::op::{Agent, Op, Parameters};
 use crate::local_resources::output::Output;
-use crate::local_resources::results::Late;
+use crate::local_resources::results::DeferredResult;
 
 /// An executor of at most this uptime was started by the same pacemakerd as the controller.
-const NEW_EXECUTOR_S: u32 = 5;
+const MAX_NEW_EXECUTOR_UPTIME_S: u32 = 5;
 
-/// The node that an executor is on.
+/// The node that an executor runs on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Node {
-    /// Its name.
-    pub name: String,
-    /// Its id in the CIB: of a cluster node its number, of a remote one its name.
-    pub id: String,
-    /// It is a remote node.
-    pub is_remote: bool,
+pub(crate) struct Node {
+    pub(crate) name: String,
+    /// The node's ID in the CIB: the number of a cluster node, or the name of a remote node.
+    pub(crate) id: String,
+    pub(crate) is_remote: bool,
 }
 
-/// How its controller stands. To be said again whenever it changes
-/// ([`LocalResources::set_standing`]).
+/// The parts of the controller's state that affect its resources. The owner passes each change to
+/// [`LocalResources::set_controller_state`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Standing {
-    /// Actions may begin: the controller is a member, or the DC that has a plan
-    /// or makes one (`S_NOT_DC`, `S_POLICY_ENGINE`, `S_TRANSITION_ENGINE`).
-    /// Otherwise only stops do.
-    pub is_settled: bool,
-    /// The node is shutting down (`R_SHUTDOWN`): nothing is started.
-    pub is_leaving: bool,
-    /// There is no primary for changes of the CIB (`S_ELECTION`, `S_PENDING`).
-    pub has_no_primary: bool,
+pub(crate) struct ControllerState {
+    /// The controller has joined, or is a DC that has completed its join round (`S_NOT_DC`,
+    /// `S_POLICY_ENGINE`, `S_TRANSITION_ENGINE`). Otherwise only stops and notifications are
+    /// executed.
+    pub(crate) is_settled: bool,
+    /// The node is shutting down (`R_SHUTDOWN`), so no resource is started.
+    pub(crate) is_shutting_down: bool,
+    /// The CIB has no primary (`S_ELECTION`, `S_PENDING`), so updates are local.
+    pub(crate) has_no_primary: bool,
     /// The cluster option `shutdown-lock`.
-    pub keeps_locks: bool,
-    /// The feature set of the DC; empty: not known.
-    pub dc_level: String,
+    pub(crate) has_shutdown_lock: bool,
+    /// The DC's feature set, or an empty string if it is unknown.
+    pub(crate) dc_feature_set: String,
 }
 
-/// Who asks for something.
+/// The sender of a request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Asker {
+pub(crate) struct Requester {
     /// `crm_sys_from` of the message: `tengine` for a transition.
-    pub system: String,
+    pub(crate) system: String,
     /// `src` of the message.
-    pub host: Option<String>,
+    pub(crate) host: Option<String>,
     /// `crm_user` of the message.
-    pub user: Option<String>,
+    pub(crate) user: Option<String>,
 }
 
-impl Asker {
-    /// Whether it is the owner of a transition, wherever that is.
+impl Requester {
+    /// Whether the request is an action of a transition.
     pub(crate) fn is_transition(&self) -> bool {
         self.system == "tengine"
     }
 
-    /// Whether access control lists say nothing of it.
+    /// Whether the user is exempt from ACLs.
     pub(crate) fn is_privileged(&self) -> bool {
         self.user
             .as_deref()
@@ -81,80 +79,79 @@ impl Asker {
     }
 }
 
-/// A message about resources: `crm_task` is `lrm_invoke`, `lrm_delete`,
-/// `lrm_fail`, `lrm_refresh`, `reprobe`.
+/// A message about resources. Its `crm_task` is `lrm_invoke`, `lrm_delete`, `lrm_fail`,
+/// `lrm_refresh`, `reprobe` or `expect_arrival`.
 #[derive(Clone, Copy, Debug)]
-pub struct Invocation<'a> {
+pub(crate) struct Invocation<'a> {
     /// `crm_task` of the message.
-    pub task: &'a str,
-    /// Who asks.
-    pub asker: &'a Asker,
-    /// The `<rsc_op>` in it, with its `transition-key`.
-    pub action: Option<NodeRef<'a>>,
+    pub(crate) task: &'a str,
+    pub(crate) requester: &'a Requester,
+    /// The message's `<rsc_op>`, with its `transition-key`.
+    pub(crate) action: Option<NodeRef<'a>>,
 }
 
-/// What is known of a resource's registration with the executor.
+/// What is known about a resource's registration with the executor.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Registration {
-    /// It has been asked.
-    Asked,
-    /// There is none.
+    /// A query is pending.
+    Querying,
     Absent,
-    /// With this agent.
-    As(Agent),
+    Registered(Agent),
 }
 
-/// An action that the executor has, by resource and number of the call.
+/// An action that has been sent to the executor and has not completed. A recurring action stays
+/// active until it is cancelled.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Active {
+pub(crate) struct ActiveOp {
     pub(crate) op: Op,
-    /// Its agent; the resource may be forgotten before the action ends.
+    /// A copy of the agent, because the resource may be unregistered before the action completes.
     pub(crate) agent: Agent,
-    /// Since when the resource is kept for this node, in seconds since 1970; 0:
-    /// it is not.
+    /// The time of the resource's shutdown lock, in seconds since 1970, or 0 if it has none.
     pub(crate) lock_s: i64,
-    /// The executor has been asked to cancel it.
+    /// A cancellation has been sent to the executor.
     pub(crate) is_cancelled: bool,
-    /// Its entry in the history is to go with it: a transition waits for that.
-    pub(crate) is_to_go: bool,
-    /// It has ended once: of a recurring action there is an entry.
-    pub(crate) is_known: bool,
+    /// A transition has cancelled the action, and waits for the deletion of its history entry.
+    pub(crate) deletes_entry: bool,
+    /// A recurring action has had its first result, so it has a history entry.
+    pub(crate) has_result: bool,
     /// The parameters with which a probe is repeated if it finds nothing.
     pub(crate) second_probe: Option<Parameters>,
 }
 
-/// The resources of one executor.
+/// The resources of one executor: their requests, running actions, history and claims.
 #[derive(Debug)]
-pub struct LocalResources {
+pub(crate) struct LocalResources {
     pub(crate) node: Node,
-    /// The node whose controller this is, where that is another one.
+    /// The node of this controller. It differs from `node` if that is a remote node.
     pub(crate) host: Node,
-    pub(crate) standing: Standing,
+    pub(crate) controller_state: ControllerState,
     pub(crate) places: Places,
     pub(crate) link: Link,
     pub(crate) registered: BTreeMap<String, Registration>,
-    /// What waits for something to be known first, in the order asked.
-    pub(crate) held: VecDeque<Held>,
-    pub(crate) active: BTreeMap<(String, i32), Active>,
-    /// Ends of actions whose numbers are not known yet: two channels have no order.
-    pub(crate) early: Vec<Op>,
-    /// Ends that wait for what the agent says of itself.
-    pub(crate) late: Vec<Late>,
-    pub(crate) history: BTreeMap<String, Record>,
+    /// The requests that cannot be executed yet, in the order of their arrival.
+    pub(crate) queue: VecDeque<QueuedRequest>,
+    /// The actions that the executor has accepted, by resource and call ID.
+    pub(crate) active: BTreeMap<(String, i32), ActiveOp>,
+    /// Results that have arrived before a response that they depend on: the action's call ID, or
+    /// the resource's registration. Events and responses are not ordered relative to each other.
+    pub(crate) early_results: Vec<Op>,
+    /// Results that wait for a metadata query before they are recorded.
+    pub(crate) deferred_results: Vec<DeferredResult>,
+    pub(crate) history: BTreeMap<String, ResourceHistory>,
     pub(crate) claims: Ledger,
     /// The parameters of the services that are migrating here, by resource.
     pub(crate) arrivals: BTreeMap<String, Parameters>,
     /// The awaited notifications that the CIB shows, by resource and task, with their nodes.
     pub(crate) reported_notifications: BTreeMap<(String, Task), String>,
-    /// Upstream's executor keeps no claims.
+    /// Whether the executor keeps claims. Upstream's does not.
     pub(crate) executor_keeps_claims: bool,
     pub(crate) executor_is_new: bool,
-    /// What waits for an action under way to end.
+    /// The deletions that wait for a running action to complete.
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) metadata: Cache,
-    pub(crate) questions: Questions,
-    pub(crate) writes: Writes,
-    /// The number of the latest action on a connection resource.
+    pub(crate) metadata_queries: RunningQueries,
+    pub(crate) cib_requests: CibRequests,
+    /// The call ID of the latest action on a connection resource.
     pub(crate) last_connection_call: i32,
     alerts: Vec<Alert>,
     zone_name: Option<agents::alerts::ZoneName>,
@@ -162,14 +159,14 @@ pub struct LocalResources {
 }
 
 impl LocalResources {
-    /// For the executor of this node; not connected.
-    pub fn new(node: Node) -> Self {
+    /// Creates the state for the local executor, which is not connected yet.
+    #[cfg(test)]
+    pub(crate) fn new(node: Node) -> Self {
         Self::reached_from(node.clone(), node)
     }
 
-    /// For the executor of a remote node that is reached from `host`, the node of
-    /// the controller.
-    pub fn reached_from(host: Node, node: Node) -> Self {
+    /// Creates the state for the executor of `node`, as used by the controller on `host`.
+    pub(crate) fn reached_from(host: Node, node: Node) -> Self {
         let root = "/usr/lib/ocf".to_owned();
         let path = ("PATH".to_owned(), "/sbin:/bin:/usr/sbin:/usr/bin".to_owned());
         let places = Places {
@@ -181,14 +178,14 @@ impl LocalResources {
         Self {
             node,
             host,
-            standing: Standing::default(),
+            controller_state: ControllerState::default(),
             places,
             link: Link::default(),
             registered: BTreeMap::new(),
-            held: VecDeque::new(),
+            queue: VecDeque::new(),
             active: BTreeMap::new(),
-            early: Vec::new(),
-            late: Vec::new(),
+            early_results: Vec::new(),
+            deferred_results: Vec::new(),
             history: BTreeMap::new(),
             claims: Ledger::default(),
             arrivals: BTreeMap::new(),
@@ -197,8 +194,8 @@ impl LocalResources {
             executor_is_new: false,
             deletions: Vec::new(),
             metadata: Cache::default(),
-            questions: Questions::default(),
-            writes: Writes::default(),
+            metadata_queries: RunningQueries::default(),
+            cib_requests: CibRequests::default(),
             last_connection_call: 0,
             alerts: Vec::new(),
             zone_name: None,
@@ -206,9 +203,9 @@ impl LocalResources {
         }
     }
 
-    /// Adds variables to the environment in which agents print their metadata. As in the
-    /// executor, `OCF_RA_PATH` also says where agents are.
-    pub fn inherit_environment(&mut self, variables: &[(String, String)]) {
+    /// Adds variables to the environment in which agents print their metadata. As in the executor,
+    /// `OCF_RA_PATH` also sets the search path for agents.
+    pub(crate) fn inherit_environment(&mut self, variables: &[(String, String)]) {
         for (name, value) in variables {
             if name == "OCF_RA_PATH" && !value.is_empty() {
                 self.places.ocf_path.clone_from(value);
@@ -218,43 +215,43 @@ impl LocalResources {
         }
     }
 
-    /// The controller's state has changed.
-    pub fn set_standing(&mut self, standing: Standing) {
-        self.standing = standing;
+    pub(crate) fn set_controller_state(&mut self, controller_state: ControllerState) {
+        self.controller_state = controller_state;
     }
 
-    /// The connection to the executor (service `lrmd`) is there. It is signed on
-    /// here.
-    pub fn connected(&mut self, _: Now) {
+    /// Registers with the executor after the connection to it has been opened.
+    pub(crate) fn on_connected(&mut self, _: Now) {
         self.link.open(&mut self.out);
     }
 
-    /// Whether the executor has signed the controller on.
-    pub fn is_ready(&self) -> bool {
+    /// Whether the controller has registered with the executor and has read its claims.
+    pub(crate) fn is_ready(&self) -> bool {
         self.link.state == State::Ready
     }
 
-    /// The local executor is gone. Its pending actions have failed, unless the node is shutting
-    /// down. [LRM-18] A monitor has not, because the next controller probes each claim.
-    pub fn disconnected(&mut self, now: Now, why: &str) {
+    /// Handles the loss of the local executor. Its pending actions have failed, unless the node is
+    /// shutting down. [LRM-18] A monitor has not, because the next controller probes each claim.
+    pub(crate) fn on_disconnected(&mut self, now: Now, why: &str) {
         self.log(Level::Warning, format!("Lost connection to the executor: {why}"));
-        let is_leaving = self.standing.is_leaving;
+        let is_shutting_down = self.controller_state.is_shutting_down;
         let spares_monitors = self.executor_keeps_claims;
-        self.end_conversation(now, |op| {
-            !(is_leaving || spares_monitors && op.action == Task::Monitor)
+        self.close_link(now, |op| {
+            !(is_shutting_down || spares_monitors && op.action == Task::Monitor)
         });
     }
 
-    pub(crate) fn end_conversation(&mut self, now: Now, fails: impl Fn(&Op) -> bool) {
-        let asked = self.link.close();
-        self.finish_late(now, |_| true);
+    /// Ends all that depends on the connection. Pending actions fail if `fails` selects them, and
+    /// are dropped otherwise. Deletions and queued requests fail.
+    pub(crate) fn close_link(&mut self, now: Now, fails: impl Fn(&Op) -> bool) {
+        let unanswered = self.link.close();
+        self.flush_deferred(now, |_| true);
         let registered = std::mem::take(&mut self.registered);
-        self.early.clear();
-        let mut ops: Vec<(Op, Option<Active>)> = Vec::new();
-        for asked in asked {
-            match asked {
-                Asked::Execute(active) => ops.push((active.op, None)),
-                Asked::Unregister(deletion) => self.deletions.push(*deletion),
+        self.early_results.clear();
+        let mut ops: Vec<(Op, Option<ActiveOp>)> = Vec::new();
+        for request in unanswered {
+            match request {
+                PendingRequest::Execute(active) => ops.push((active.op, None)),
+                PendingRequest::Unregister(deletion) => self.deletions.push(*deletion),
                 _ => {}
             }
         }
@@ -262,25 +259,24 @@ impl LocalResources {
         ops.extend(active.into_values().map(|active| (active.op.clone(), Some(active))));
         for (op, active) in ops.into_iter().filter(|(op, _)| fails(op)) {
             let agent = match registered.get(&op.rsc) {
-                Some(Registration::As(agent)) => Some(agent.clone()),
-                Some(Registration::Asked | Registration::Absent) | None => None,
+                Some(Registration::Registered(agent)) => Some(agent.clone()),
+                Some(Registration::Querying | Registration::Absent) | None => None,
             };
             self.fail_pending(now, op, agent, active);
         }
         for deletion in std::mem::take(&mut self.deletions) {
-            self.deleted(now, deletion, NOT_CONNECTED);
+            self.complete_deletion(now, deletion, NOT_CONNECTED);
         }
-        self.refuse_held(now);
+        self.refuse_queued(now);
     }
 
-    /// The executor's response to [`Output::Ask`].
-    pub fn response(&mut self, now: Now, id: i32, text: &[u8]) {
-        let read = Document::parse(text).map_err(|why| why.to_string());
-        let Some(asked) = self.link.answered(id) else {
+    /// Handles the executor's response to an [`Output::ExecutorRequest`].
+    pub(crate) fn on_response(&mut self, now: Now, id: i32, text: &[u8]) {
+        let Some(request) = self.link.take_request(id) else {
             return self
                 .log(Level::Debug, format!("Ignoring executor reply to unknown request {id}"));
         };
-        let doc = match read {
+        let doc = match Document::parse(text) {
             Ok(doc) => doc,
             Err(why) => {
                 let text = format!("Could not parse reply from the executor: {why}");
@@ -289,27 +285,28 @@ impl LocalResources {
             }
         };
         let rc = Reply(doc.root()).rc().unwrap_or(NO_MESSAGE);
-        match asked {
-            Asked::SignOn => self.signed_on(rc, doc.root()),
-            Asked::Claims => self.on_claims(doc.root()),
-            Asked::Info(rsc) => self.informed(now, &rsc, rc, doc.root()),
-            Asked::Register(rsc) => self.was_registered(&rsc, rc),
-            Asked::Execute(active) => self.ordered(now, *active, rc),
-            Asked::Cancel { rsc, call } => self.cancelled(now, rsc, call, rc),
-            Asked::Unregister(deletion) => self.unregistered(now, *deletion, rc),
-            Asked::Alert(id) if rc < 0 => {
+        match request {
+            PendingRequest::RegisterClient => self.on_client_registered(rc, doc.root()),
+            PendingRequest::Claims => self.on_claims(doc.root()),
+            PendingRequest::Info(rsc) => self.on_resource_info(now, &rsc, rc, doc.root()),
+            PendingRequest::Register(rsc) => self.on_resource_registered(&rsc, rc),
+            PendingRequest::Execute(active) => self.on_execute_reply(now, *active, rc),
+            PendingRequest::Cancel { rsc, call } => self.on_cancel_reply(now, rsc, call, rc),
+            PendingRequest::Unregister(deletion) => self.on_unregistered(now, *deletion, rc),
+            PendingRequest::Alert(id) if rc < 0 => {
                 let why = LegacyCode(rc).text();
                 self.log(Level::Warning, format!("Alert {id} was not sent: {why}"));
             }
-            Asked::Alert(_) => {}
+            PendingRequest::Alert(_) => {}
         }
     }
 
-    fn signed_on(&mut self, rc: i32, reply: ha_xml::NodeRef<'_>) {
+    fn on_client_registered(&mut self, rc: i32, reply: ha_xml::NodeRef<'_>) {
         let has_claims = reply.attr(HAS_CLAIMS);
         self.executor_keeps_claims = has_claims.is_some();
         let uptime_s = reply.attr("uptime").and_then(|text| text.parse::<u32>().ok());
-        self.executor_is_new = uptime_s.is_some_and(|uptime_s| uptime_s <= NEW_EXECUTOR_S);
+        self.executor_is_new =
+            uptime_s.is_some_and(|uptime_s| uptime_s <= MAX_NEW_EXECUTOR_UPTIME_S);
         if rc == 0 && has_claims == Some("true") {
             return self.link.claims(&mut self.out, "");
         } else if rc == 0 {
@@ -319,8 +316,8 @@ impl LocalResources {
         self.out.push_back(Output::Failed { why });
     }
 
-    /// What the executor said unasked.
-    pub fn event(&mut self, now: Now, text: &[u8]) {
+    /// Handles a notification from the executor.
+    pub(crate) fn on_notification(&mut self, now: Now, text: &[u8]) {
         let doc = match Document::parse(text) {
             Ok(doc) => doc,
             Err(why) => {
@@ -328,32 +325,36 @@ impl LocalResources {
                 return self.log(Level::Error, text);
             }
         };
-        let Some(op) = Op::ended(doc.root()) else { return };
-        let is_known = self.active.contains_key(&(op.rsc.clone(), op.call));
-        if !is_known && self.link.has_ordered(&op) {
-            return self.early.push(op);
+        let Some(op) = Op::from_notification(doc.root()) else { return };
+        let is_accepted = self.active.contains_key(&(op.rsc.clone(), op.call_id));
+        if !is_accepted && self.link.is_unconfirmed(&op) {
+            return self.early_results.push(op);
         }
         let registration = self.registered.get(&op.rsc);
-        if !op.is_deleted && matches!(registration, None | Some(Registration::Asked)) {
-            // An earlier controller of this node has begun it.
+        if !op.is_deleted && matches!(registration, None | Some(Registration::Querying)) {
+            // An earlier controller on this node has requested the action.
             if registration.is_none() {
-                self.ask_about(&op.rsc);
+                self.query_registration(&op.rsc);
             }
-            return self.early.push(op);
+            return self.early_results.push(op);
         }
-        self.ended(now, op, None, None);
+        self.on_result(now, op, None, None);
     }
 
-    /// The `<alerts>` of the configuration have changed, or rules in them may say
-    /// something else now. `zone_name` gives the abbreviation of the local time zone.
-    pub fn set_alerts(&mut self, list: Vec<Alert>, zone_name: Option<agents::alerts::ZoneName>) {
+    /// Replaces the configured alerts, after a change of the CIB or of a rule's result. `zone_name`
+    /// gives the abbreviation of the local time zone.
+    pub(crate) fn set_alerts(
+        &mut self,
+        list: Vec<Alert>,
+        zone_name: Option<agents::alerts::ZoneName>,
+    ) {
         self.alerts = list;
         self.zone_name = zone_name;
     }
 
-    /// Something has happened that alerts may tell of. Results of resources are
-    /// told by themselves.
-    pub fn tell_of(&mut self, now: Now, event: &Event<'_>) {
+    /// Runs the alert agents that select this event. The owner calls this for node and fencing
+    /// events. Resource results are passed here internally.
+    pub(crate) fn send_alerts(&mut self, now: Now, event: &Event<'_>) {
         if (self.link.state == State::Off && !self.node.is_remote) || self.alerts.is_empty() {
             return;
         }
@@ -364,18 +365,17 @@ impl LocalResources {
             microseconds: u32::try_from(microseconds).unwrap_or(0),
             zone: &agents::alerts::zone(Time::at(here), self.zone_name),
         };
-        for order in agents::alerts::orders(&self.alerts, event, &moment) {
-            self.log(Level::Info, order.log_line(event));
+        for invocation in agents::alerts::orders(&self.alerts, event, &moment) {
+            self.log(Level::Info, invocation.log_line(event));
             if self.node.is_remote {
-                self.out.push_back(Output::Alert(order));
+                self.out.push_back(Output::Alert(invocation));
             } else {
-                self.run_alert(&order);
+                self.run_alert(&invocation);
             }
         }
     }
 
-    /// What is to be done next.
-    pub fn poll_output(&mut self) -> Option<Output> {
+    pub(crate) fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
 
@@ -383,25 +383,25 @@ impl LocalResources {
         self.out.push_back(Output::Log { level, text });
     }
 
-    /// The actions of a resource that the executor has, or has been asked for.
+    /// The actions of a resource that have been sent to the executor and have not completed.
     pub(crate) fn in_flight(&self, rsc: &str) -> impl Iterator<Item = &Op> {
         let own = self.active.range((rsc.to_owned(), i32::MIN)..=(rsc.to_owned(), i32::MAX));
-        let all = own.map(|(_, active)| active).chain(self.link.ordered());
+        let all = own.map(|(_, active)| active).chain(self.link.unconfirmed());
         all.map(|active| &active.op).filter(move |op| op.rsc == rsc)
     }
 
     /// The agent that a resource is registered with.
-    pub(crate) fn agent(&self, rsc: &str) -> Option<&Agent> {
+    pub(crate) fn registered_agent(&self, rsc: &str) -> Option<&Agent> {
         match self.registered.get(rsc)? {
-            Registration::As(agent) => Some(agent),
-            Registration::Asked | Registration::Absent => None,
+            Registration::Registered(agent) => Some(agent),
+            Registration::Querying | Registration::Absent => None,
         }
     }
 }
 
 /// ENOTCONN
 pub(crate) const NOT_CONNECTED: i32 = -107;
-/// ENOMSG: a response that says nothing.
+/// ENOMSG, for a response without a return code.
 const NO_MESSAGE: i32 = -42;
 
 /// Seconds since 1970.

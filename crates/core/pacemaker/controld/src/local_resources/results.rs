@@ -1,4 +1,5 @@
-//! How actions end: into the history, to whoever waits, to the log and to alerts.
+//! Processes the result of an action: records it in the CIB or replies directly, logs it, and runs
+//! the alerts.
 
 use agents::alerts::{Event, ResourceResult};
 use pcmk_types::interval::readable_interval;
@@ -10,29 +11,30 @@ use sansio::{Now, mutant};
 
 use crate::local_resources::entry::is_state;
 use crate::local_resources::op::{Agent, Op};
-use crate::local_resources::resources::{Active, LocalResources};
+use crate::local_resources::resources::{ActiveOp, LocalResources};
 
-/// Exit statuses that DCs before 3.2.0 know in place of what was not executed.
+/// DCs before feature set 3.2.0 lack the execution statuses "not connected" and "invalid", and
+/// expect these exit statuses instead.
 const CONNECTION_DIED: i32 = 189;
-const DECLINED: i32 = 99;
+const NOT_ATTEMPTED: i32 = 99;
 /// How many lines of one action's output are logged.
-const OUTPUT_LINES_MAX: usize = 1000;
+const MAX_LOGGED_LINES: usize = 1000;
 
 impl LocalResources {
-    /// An action has ended, or is treated so. `agent`: its resource's, if that is
-    /// not registered; `active`: what is known of it, if that is not in the table
-    /// any more.
-    pub(crate) fn ended(
+    /// Processes a real or synthesized result. `agent` is needed if the resource is not registered,
+    /// and `active` if the action has already been removed from the table of active ones.
+    pub(crate) fn on_result(
         &mut self,
         now: Now,
         mut op: Op,
         agent: Option<Agent>,
-        active: Option<Active>,
+        active: Option<ActiveOp>,
     ) {
-        let requested =
-            || Some(active.as_ref().or(self.active.get(&(op.rsc.clone(), op.call)))?.agent.clone());
+        let requested = || {
+            Some(active.as_ref().or(self.active.get(&(op.rsc.clone(), op.call_id)))?.agent.clone())
+        };
         if let Some(agent) = requested()
-            .or_else(|| self.agent(&op.rsc).cloned())
+            .or_else(|| self.registered_agent(&op.rsc).cloned())
             .or_else(|| self.claimed_agent(&op.rsc))
         {
             self.update_claim(&op, &agent);
@@ -42,49 +44,51 @@ impl LocalResources {
         }
         self.excuse_probe(&mut op);
         self.distrust_probe(&mut op);
-        self.translate(&mut op);
+        self.translate_status(&mut op);
         op.keeps_promotion = self.history.get(&op.rsc).is_some_and(|it| it.keeps_promotion(&op));
-        let agent = self.agent(&op.rsc).cloned().or(agent);
-        if !op.is_cancelled() && self.is_being_described(&op, agent.as_ref()) {
-            return self.late.push((op, agent, active));
+        let agent = self.registered_agent(&op.rsc).cloned().or(agent);
+        if !op.is_cancelled() && self.awaits_metadata(&op, agent.as_ref()) {
+            return self.deferred_results.push(DeferredResult { op, agent, active });
         }
-        // Ends of one resource are written in their order.
-        self.finish_late(now, |(earlier, ..)| earlier.rsc == op.rsc);
-        self.finish(now, &op, agent, active);
+        // The results of one resource must be written in order.
+        self.flush_deferred(now, |earlier| earlier.op.rsc == op.rsc);
+        self.finish_result(now, &op, agent, active);
     }
 
-    fn finish(&mut self, now: Now, op: &Op, agent: Option<Agent>, active: Option<Active>) {
-        let at = (op.rsc.clone(), op.call);
+    /// Records and reports a result that no longer waits for metadata.
+    fn finish_result(&mut self, now: Now, op: &Op, agent: Option<Agent>, active: Option<ActiveOp>) {
+        let at = (op.rsc.clone(), op.call_id);
         let active = active.or_else(|| self.active.get(&at).cloned());
-        let waited_for = if op.is_cancelled() {
-            self.is_end_awaited(op, active.as_ref())
+        let needs_reply = if op.is_cancelled() {
+            self.on_action_cancelled(op, active.as_ref())
         } else {
-            !self.record(op, agent.as_ref(), active.as_ref())
+            !self.record_result(op, agent.as_ref(), active.as_ref())
         };
-        if waited_for {
-            self.answer_transition(op, None);
+        if needs_reply {
+            self.reply_to_dc(op, None);
         }
         let is_over = op.interval_ms == 0 || op.is_cancelled();
         if is_over {
             self.active.remove(&at);
         } else if let Some(active) = self.active.get_mut(&at) {
-            active.is_known = true;
+            active.has_result = true;
         }
-        self.log_end(op, active.is_some() && is_over);
-        self.tell_alerts(now, op);
-        self.finish_deletions(now, op);
+        self.log_result(op, active.is_some() && is_over);
+        self.alert_result(now, op);
+        self.complete_waiting_deletions(now, op);
         if let Some(agent) = agent.filter(|_| !op.is_deleted) {
-            self.remember(&agent, op);
+            self.cache_result(&agent, op);
         }
     }
 
-    fn translate(&self, op: &mut Op) {
-        let level = self.standing.dc_level.as_str();
+    /// Adapts a result's statuses to what the DC's scheduler expects.
+    fn translate_status(&self, op: &mut Op) {
+        let level = self.controller_state.dc_feature_set.as_str();
         let is_old = !FeatureSet::parse(level).has_not_connected_status();
         let exit = match op.status {
             Some(ExecStatus::NotConnected) if is_old => CONNECTION_DIED,
-            Some(ExecStatus::Invalid) if is_old => DECLINED,
-            // Whether that is an error the scheduler says.
+            Some(ExecStatus::Invalid) if is_old => NOT_ATTEMPTED,
+            // The scheduler decides whether this state is a failure.
             Some(ExecStatus::Error) if is_state(op.exit) => {
                 op.status = Some(ExecStatus::Done);
                 return;
@@ -94,9 +98,9 @@ impl LocalResources {
         (op.exit, op.status) = (exit, Some(ExecStatus::Error));
     }
 
-    /// Writes an end into the CIB, where the DC sees it. False: it is not there,
-    /// and whoever waits has to be told.
-    fn record(&mut self, op: &Op, agent: Option<&Agent>, active: Option<&Active>) -> bool {
+    /// Records a result in the CIB, where the DC sees it. Returns `false` if it is not recorded, so
+    /// that the DC needs a direct reply.
+    fn record_result(&mut self, op: &Op, agent: Option<&Agent>, active: Option<&ActiveOp>) -> bool {
         if !op.is_recorded() {
             return false;
         }
@@ -105,42 +109,42 @@ impl LocalResources {
             return true;
         }
         let why = "resource information was removed since it was initiated";
-        let text = format!("Not recording {} result in CIB because {why}", op.name());
+        let text = format!("Not recording {} result in CIB because {why}", op.op_key());
         self.log(Level::Notice, text);
         false
     }
 
-    /// An action was cancelled. Whether somebody waits for that, and will not see
-    /// it by the history.
-    fn is_end_awaited(&mut self, op: &Op, active: Option<&Active>) -> bool {
+    /// Deletes the entry of a cancelled action where that is due. Returns whether the DC needs a
+    /// direct reply, because no change of the history will confirm the cancellation.
+    fn on_action_cancelled(&mut self, op: &Op, active: Option<&ActiveOp>) -> bool {
         if op.interval_ms == 0 {
             return true;
         }
         let Some(active) = active else { return false };
         // [LRM-17] The entry of a monitor that has never run is pending, or absent. It must not
         // stay, because the scheduler would take the monitor for active after the next start.
-        if active.op.is_postponed() && !active.is_known && op.key.is_some() {
-            self.forget_entry_of(op, -1);
-            return active.is_to_go || op.is_deleted;
+        if active.op.is_postponed() && !active.has_result && op.transition_key.is_some() {
+            self.delete_recurring_entry(op, -1);
+            return active.deletes_entry || op.is_deleted;
         }
-        if active.is_to_go && op.key.is_some() {
-            self.forget_entry_of(op, op.call);
-            if self.forget_degraded_result(op) {
+        if active.deletes_entry && op.transition_key.is_some() {
+            self.delete_recurring_entry(op, op.call_id);
+            if self.delete_degraded_result(op) {
                 return true;
             }
-            // The entry of its last failure stays: the DC would see nothing go.
+            // The entry of the last failure stays, so the DC might see no deletion.
             let record = self.history.get(&op.rsc);
             let failed = record.and_then(|record| record.failed.as_ref());
-            return failed.is_some_and(|failed| failed.name() == op.name());
+            return failed.is_some_and(|failed| failed.op_key() == op.op_key());
         }
         op.is_deleted
     }
 
     /// [LRM-16] A degraded result is stored as the last failure, but the scheduler reads it as the
     /// success of a monitor that is still active. Returns whether the cancelled monitor had one.
-    fn forget_degraded_result(&mut self, cancelled: &Op) -> bool {
+    fn delete_degraded_result(&mut self, cancelled: &Op) -> bool {
         let is_degraded = |op: &mut Op| {
-            op.name() == cancelled.name()
+            op.op_key() == cancelled.op_key()
                 && (op.exit == ocf::DEGRADED
                     || op.exit == ocf::DEGRADED_PROMOTED && !mutant::active("LRM-16/weaken"))
                 && !mutant::active("LRM-16/remove")
@@ -149,14 +153,14 @@ impl LocalResources {
         let Some(result) = record.and_then(|it| it.failed.take_if(is_degraded)) else {
             return false;
         };
-        self.forget_entry(&result.rsc, &last_failure_id(&result.rsc), result.call);
+        self.delete_entry(&result.rsc, &last_failure_id(&result.rsc), result.call_id);
         true
     }
 
-    /// The DC, crmsh and people read these lines.
-    fn log_end(&mut self, op: &Op, is_confirmed: bool) {
+    /// Logs a result in upstream's format, which crmsh parses and administrators search for.
+    fn log_result(&mut self, op: &Op, is_confirmed: bool) {
         let (rsc, node) = (&op.rsc, &self.node.name);
-        let mut text = format!("Result of {} operation for {rsc} on {node}: ", op.readable());
+        let mut text = format!("Result of {} operation for {rsc} on {node}: ", op.display_name());
         let status = op.status.unwrap_or_default();
         let level = match status {
             ExecStatus::Done => {
@@ -182,23 +186,27 @@ impl LocalResources {
             text.push_str(&format!(" ({reason})"));
         }
         let confirmed = if is_confirmed { "confirmed" } else { "unconfirmed" };
-        text.push_str(&format!(" | graph action {confirmed}; call={} key={}", op.call, op.name()));
+        text.push_str(&format!(
+            " | graph action {confirmed}; call={} key={}",
+            op.call_id,
+            op.op_key()
+        ));
         if status == ExecStatus::Done {
             text.push_str(&format!(" rc={}", op.exit));
         }
         let node = node.clone();
         self.log(level, text);
         if let Some(output) = op.output.as_ref().filter(|_| op.exit != ocf::OK) {
-            self.log_output(&format!("{}@{node}", op.name()), output);
+            self.log_output(&format!("{}@{node}", op.op_key()), output);
         }
     }
 
     /// Logs the end of an agent's output. All of it could stall the event loop for seconds.
     fn log_output(&mut self, action: &str, output: &str) {
-        let omitted = output.lines().count().saturating_sub(OUTPUT_LINES_MAX);
+        let omitted = output.lines().count().saturating_sub(MAX_LOGGED_LINES);
         if omitted > 0 {
             let text = format!(
-                "{action} printed {omitted} more lines; only the last {OUTPUT_LINES_MAX} are logged"
+                "{action} printed {omitted} more lines; only the last {MAX_LOGGED_LINES} are logged"
             );
             self.log(Level::Notice, text);
         }
@@ -207,37 +215,44 @@ impl LocalResources {
         }
     }
 
-    fn tell_alerts(&mut self, now: Now, op: &Op) {
+    fn alert_result(&mut self, now: Now, op: &Op) {
         if op.action == Task::MetaData {
             return;
         }
         let node = self.node.name.clone();
-        let amount = |number: i32| u32::try_from(number).unwrap_or(0);
+        let unsigned = |number: i32| u32::try_from(number).unwrap_or(0);
         let result = ResourceResult {
             node: &node,
             rsc: &op.rsc,
             action: &op.action,
             interval_ms: op.interval_ms,
-            expected: op.expected(),
+            expected: op.expected_exit(),
             exit: op.exit,
             status: op.status.unwrap_or_default(),
-            exec_time_ms: amount(op.exec_ms),
-            timeout_ms: amount(op.timeout_ms),
-            feature_set: FeatureSet::parse(&self.standing.dc_level),
+            exec_time_ms: unsigned(op.exec_ms),
+            timeout_ms: unsigned(op.timeout_ms),
+            feature_set: FeatureSet::parse(&self.controller_state.dc_feature_set),
         };
-        self.tell_of(now, &Event::Resource(result));
+        self.send_alerts(now, &Event::Resource(result));
     }
 
-    /// Ends that waited for an agent's answer.
-    pub(crate) fn finish_late(&mut self, now: Now, is_it: impl Fn(&Late) -> bool) {
-        let (ready, waiting) = std::mem::take(&mut self.late).into_iter().partition(is_it);
-        self.late = waiting;
-        let ready: Vec<Late> = ready;
-        for (op, agent, active) in ready {
-            self.finish(now, &op, agent, active);
+    /// Records the results that were waiting for metadata and match `is_ready`.
+    pub(crate) fn flush_deferred(&mut self, now: Now, is_ready: impl Fn(&DeferredResult) -> bool) {
+        let (ready, waiting) =
+            std::mem::take(&mut self.deferred_results).into_iter().partition(is_ready);
+        self.deferred_results = waiting;
+        let ready: Vec<DeferredResult> = ready;
+        for DeferredResult { op, agent, active } in ready {
+            self.finish_result(now, &op, agent, active);
         }
     }
 }
 
-/// An end with what is known beside it.
-pub(crate) type Late = (Op, Option<Agent>, Option<Active>);
+/// A result that waits for its agent's metadata before it is recorded.
+#[derive(Debug)]
+pub(crate) struct DeferredResult {
+    pub(crate) op: Op,
+    pub(crate) agent: Option<Agent>,
+    /// Set if the action has already been removed from the table of active ones.
+    active: Option<ActiveOp>,
+}

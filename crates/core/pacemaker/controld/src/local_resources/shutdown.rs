@@ -1,42 +1,42 @@
-//! The controller wants to leave: what is still to be waited for.
+//! Finds out what the controller must wait for before it exits.
 
 use sansio::Now;
 use sansio::edge::Level;
 
 use crate::local_resources::resources::LocalResources;
 
-/// What is not over when the controller wants to leave.
+/// What remains on a node whose controller is about to exit.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Rest {
-    /// Actions under way that do not recur, by key.
-    pub pending: Vec<String>,
-    /// Resources that are active here.
-    pub active: Vec<String>,
+pub(crate) struct ShutdownStatus {
+    /// The operation keys of the pending non-recurring actions.
+    pub(crate) pending: Vec<String>,
+    /// The IDs of the resources that the history shows as active.
+    pub(crate) active: Vec<String>,
     /// Whether the history or a claim shows a resource that may be active.
-    pub has_claims: bool,
+    pub(crate) has_claims: bool,
 }
 
-impl Rest {
-    /// Whether the controller can leave: nothing is under way. Resources that are
-    /// still active do not hold it up (the reference logs them as an error).
-    pub fn is_over(&self) -> bool {
+impl ShutdownStatus {
+    /// Whether the controller may exit. Active resources do not prevent that; as upstream, they are
+    /// only logged as an error.
+    pub(crate) fn is_complete(&self) -> bool {
         self.pending.is_empty()
     }
 }
 
 impl LocalResources {
-    /// Ends recurring actions before the controller leaves, and says what is not
-    /// over; to be asked again after each event until [`Rest::is_over`].
-    pub fn wind_down(&mut self, _: Now) -> Rest {
+    /// Cancels all recurring actions, and returns what remains. The caller repeats this after each
+    /// event until [`ShutdownStatus::is_complete`].
+    pub(crate) fn wind_down(&mut self, _: Now) -> ShutdownStatus {
         if self.cancel_where(false, |_| true) {
             self.log(Level::Info, "Cancelling recurring operations before shutdown".to_owned());
         }
-        let all = self.active.values().chain(self.link.ordered());
-        let once = all.filter(|active| active.op.interval_ms == 0);
-        let pending = once.map(|active| active.op.name()).collect();
+        let all = self.active.values().chain(self.link.unconfirmed());
+        let non_recurring = all.filter(|active| active.op.interval_ms == 0);
+        let pending = non_recurring.map(|active| active.op.op_key()).collect();
         let active = self.history.iter().filter(|(_, record)| record.is_active());
         let active: Vec<String> = active.map(|(rsc, _)| rsc.clone()).collect();
         let has_claims = !active.is_empty() || self.claims.iter().next().is_some();
-        Rest { pending, active, has_claims }
+        ShutdownStatus { pending, active, has_claims }
     }
 }

@@ -14,7 +14,7 @@ const ATTEMPT_MAX: Duration = Duration::from_secs(10);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// No further attempt is made with this much of the action's timeout left.
 const RETRY_MIN: Duration = Duration::from_secs(3);
-/// An attempt outlasts its dial by this much, so that the driver can say why that failed.
+/// An attempt outlasts its dial by this much, so that the driver can report why that failed.
 const DIAL_GRACE: Duration = Duration::from_millis(500);
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(20);
 

@@ -41,8 +41,8 @@ impl RemoteStatus<'_> {
         if !self.has_outlived_host(name, greeting) {
             self.delete_attributes(name);
         }
-        // Deleting an attribute that does not exist tells the attribute manager the node's kind.
-        // This must follow the purge, which makes it forget the node.
+        // Deleting a nonexistent attribute makes the attribute manager learn the node's kind. This
+        // must follow the purge, which removes the node there.
         self.attrd.set_on(self.rt, name, true, "probe_complete", None);
         if !mutant::active("REM-4/remove") {
             self.force_probes(name);
@@ -118,7 +118,7 @@ impl RemoteStatus<'_> {
         self.nodes.peer_named(host)?.when_offline
     }
 
-    /// Tells all controllers, and returns the `<node_state>` for the CIB.
+    /// Notifies all controllers, and returns the `<node_state>` for the CIB.
     fn announce(&mut self, name: &str, state: Presence) -> Document {
         let is_up = state == Presence::Member;
         let host = is_up.then(|| self.nodes.local_name().to_owned());

@@ -19,7 +19,7 @@ use crate::xml::{add, element, number, parse, set_root};
 /// queued an action, not when that has completed.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What the remote executor has said at the registration.
+/// The remote executor's reply to the registration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Greeting {
     /// Missing before Pacemaker 2.1.6.

@@ -1,5 +1,4 @@
-//! Alerts: programs that tell somebody, started side by side as the cluster's
-//! user.
+//! Runs alert agents, in parallel and as the cluster user.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -8,22 +7,22 @@ use agents::standard::{Action, Standard, ended};
 use pcmk_types::ExecStatus;
 use sansio::edge::{Care, ChildEvent, Conn, Level, Output, Spawn};
 
-use super::{Executor, Runs};
+use super::errno::{EINVAL, ENOBUFS};
+use super::{ChildOwner, Executor};
 use crate::request::Request;
 
-/// How long alerts get at the end beyond their own time.
-const DRAIN: Duration = Duration::from_secs(5);
-const EINVAL: i32 = -22;
-/// How many alert agents run at once. The rest of the driver's children are left to resources.
-const RUNNING_MAX: usize = 512;
-/// How many more may wait for their turn.
-const WAITING_MAX: usize = 20_000;
-const ENOBUFS: i32 = -105;
+/// How long a shutdown waits for alerts, beyond their longest timeout.
+const DRAIN_GRACE: Duration = Duration::from_secs(5);
 
-/// Alerts under way.
+/// How many alert agents run at once. The rest of the driver's children are left to resources.
+const MAX_RUNNING: usize = 512;
+/// How many more may wait for their turn.
+const MAX_WAITING: usize = 20_000;
+
+/// The running and queued alerts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Alerts {
-    /// How many there were: agents get it as their sequence.
+    /// The number of alerts that have been started. Agents receive it as `CRM_alert_node_sequence`.
     sequence: u64,
     running: BTreeMap<u64, Alert>,
     waiting: VecDeque<Alert>,
@@ -40,32 +39,36 @@ struct Alert {
 }
 
 impl Alerts {
-    /// How long to wait for those under way; None: there are none.
-    pub(super) fn patience(&self) -> Option<Duration> {
-        let most = self.running.values().map(|alert| alert.timeout_ms).max()?;
-        Some(Duration::from_millis(u64::try_from(most).unwrap_or(0)) + DRAIN)
+    /// How long a shutdown waits for the running alerts, or `None` if there are none.
+    pub(super) fn drain_timeout(&self) -> Option<Duration> {
+        let longest_ms = self.running.values().map(|alert| alert.timeout_ms).max()?;
+        Some(Duration::from_millis(u64::try_from(longest_ms).unwrap_or(0)) + DRAIN_GRACE)
     }
 }
 
 impl Executor {
-    pub(super) fn alert(&mut self, conn: Conn, request: &Request) -> i32 {
+    /// Handles `lrmd_alert_exec`, and returns the reply's code. During a shutdown, it drops the
+    /// alert.
+    pub(super) fn queue_alert(&mut self, conn: Conn, request: &Request) -> i32 {
         let Some(data) = request.alert() else { return EINVAL };
-        let Some((id, path)) = data.owned("lrmd_alert_id").zip(data.owned("lrmd_alert_path"))
+        let Some((id, path)) =
+            data.owned_attr("lrmd_alert_id").zip(data.owned_attr("lrmd_alert_path"))
         else {
             return EINVAL;
         };
         if self.stopping {
             return 0;
         }
-        if self.alerts.waiting.len() >= WAITING_MAX {
+        if self.alerts.waiting.len() >= MAX_WAITING {
             let text = format!(
-                "Cannot send alert {id}: the limit of {WAITING_MAX} waiting alerts is reached"
+                "Cannot send alert {id}: the limit of {MAX_WAITING} waiting alerts is reached"
             );
             self.log(Level::Warning, text);
             return ENOBUFS;
         }
         let client = self.clients.get(conn).map(|client| client.id.clone()).unwrap_or_default();
         let mut variables = data.parameters();
+        // Drop what cannot be an environment variable.
         variables.retain(|(name, value)| {
             !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0')
         });
@@ -77,7 +80,7 @@ impl Executor {
 
     /// Starts the oldest waiting alert if there is room. Its timeout begins now.
     fn start_next_alert(&mut self) {
-        if self.alerts.running.len() >= RUNNING_MAX {
+        if self.alerts.running.len() >= MAX_RUNNING {
             return;
         }
         let Some(mut alert) = self.alerts.waiting.pop_front() else { return };
@@ -90,7 +93,7 @@ impl Executor {
             env.push((name.to_owned(), number.to_string()));
         }
         let timeout_ms = u64::try_from(alert.timeout_ms).ok().filter(|ms| *ms > 0);
-        let child = self.new_child(Runs::Alert(number));
+        let child = self.new_child(ChildOwner::Alert(number));
         self.out.push(Output::Spawn(Spawn {
             child,
             program: alert.path.clone(),
@@ -102,16 +105,20 @@ impl Executor {
             care: Care { user: self.config.cluster_user, ..Care::default() },
         }));
         self.alerts.running.insert(number, alert);
+        debug_assert!(
+            self.alerts.waiting.is_empty() || self.alerts.running.len() == MAX_RUNNING,
+            "an alert waits although there is room"
+        );
     }
 
-    /// The time for alerts at shutdown is over.
+    /// Exits because the wait for alerts at shutdown has timed out.
     pub(super) fn abandon_alerts(&mut self) {
         let count = self.alerts.running.len() + self.alerts.waiting.len();
         self.log(Level::Warning, format!("Exiting although {count} alerts have not completed"));
         self.exit();
     }
 
-    pub(super) fn alert_ended(&mut self, number: u64, event: &ChildEvent) {
+    pub(super) fn on_alert_exit(&mut self, number: u64, event: &ChildEvent) {
         let Some(alert) = self.alerts.running.remove(&number) else { return };
         let action = Action {
             standard: Standard::Ocf,

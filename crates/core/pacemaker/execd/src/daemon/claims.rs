@@ -9,7 +9,7 @@ use std::fmt::Write;
 use agents::standard::Outcome;
 use claims::{Agent, Call, Ledger, State};
 use ha_xml::Document;
-use pcmk_proto::xml::Text;
+use pcmk_proto::xml::XmlBuilder;
 use sansio::edge::{
     FileError, FileFound, FileStep, FilesId, FilesOutcome, Lane, Level, Output, Print,
 };
@@ -18,20 +18,23 @@ use sansio::{Now, mutant};
 use super::Executor;
 use super::op::{Op, OpId};
 
-const PREFIX: &str = "claim-";
-const TEMPORARY: &str = "new";
+const FILE_PREFIX: &str = "claim-";
+const TEMPORARY_FILE: &str = "new";
 /// A claim is no larger than the request that caused it.
-const FILE_MAX: u64 = 32 << 20;
+const MAX_FILE_BYTES: u64 = 32 << 20;
 /// The remote executor numbers its own file programs from 1.
 const FIRST_PROGRAM: u64 = 1 << 32;
 
-/// What follows a file program.
+/// What to do when a file program, a sequence of `FileStep`s, has completed.
 #[derive(Debug)]
-pub(super) enum Next {
+pub(super) enum Continuation {
+    /// The directory has been listed, so read each claim.
     ReadFiles,
     /// The file with this name has been read.
     Restore(String),
+    /// The claim is stored, so start the agent.
     Launch(OpId),
+    /// The claim is stored, so report the result.
     Report(OpId, Box<Outcome>),
     Nothing,
 }
@@ -39,8 +42,9 @@ pub(super) enum Next {
 #[derive(Debug, Default)]
 pub(super) struct ClaimStore {
     pub(super) ledger: Ledger,
-    programs: BTreeMap<FilesId, Next>,
+    programs: BTreeMap<FilesId, Continuation>,
     program_count: u64,
+    /// Whether the latest file program has failed.
     is_failing: bool,
 }
 
@@ -50,7 +54,10 @@ impl Executor {
         if !self.config.stores_claims {
             return self.announce_ready();
         }
-        self.run_program(vec![FileStep::List { prefix: PREFIX.into() }], Next::ReadFiles);
+        self.run_program(
+            vec![FileStep::List { prefix: FILE_PREFIX.into() }],
+            Continuation::ReadFiles,
+        );
     }
 
     /// Applies the beginning of an action, or its outcome. Returns whether that changed a claim.
@@ -64,7 +71,7 @@ impl Executor {
             action: &op.action,
             parameters: &op.parameters,
             timeout_ms: u32::try_from(op.timeout_ms).unwrap_or(0),
-            began_s: op.begun_wall_s,
+            began_s: op.started_wall_s,
         };
         match outcome {
             None => ledger.begin(&call),
@@ -85,12 +92,14 @@ impl Executor {
         } else {
             self.claims.ledger.release(rsc);
         }
-        self.store_claim(now, rsc, Next::Nothing);
+        self.store_claim(now, rsc, Continuation::Nothing);
     }
 
-    pub(super) fn store_claim(&mut self, now: Now, rsc: &str, next: Next) {
+    /// Writes the resource's claim, or removes its file if it has none, and then continues with
+    /// `next`. A storage failure does not block the action.
+    pub(super) fn store_claim(&mut self, now: Now, rsc: &str, next: Continuation) {
         let is_skipped = mutant::active("CLAIM-4/remove")
-            || mutant::active("CLAIM-4/weaken") && matches!(next, Next::Launch(_));
+            || mutant::active("CLAIM-4/weaken") && matches!(next, Continuation::Launch(_));
         if !self.config.stores_claims || is_skipped {
             return self.continue_action(now, next);
         }
@@ -98,12 +107,16 @@ impl Executor {
         let steps = match self.claims.ledger.get(rsc) {
             None => vec![FileStep::Remove { name }],
             Some(claim) => {
-                let mut text = Text::new(claims::xml::ELEMENT);
-                let root = text.root();
-                claims::xml::write(&mut text, root, rsc, claim);
+                let mut xml = XmlBuilder::new(claims::xml::ELEMENT);
+                let root = xml.root();
+                claims::xml::write(&mut xml, root, rsc, claim);
                 vec![
-                    FileStep::Create { name: TEMPORARY.into(), mode: 0o600, bytes: text.bytes() },
-                    FileStep::Rename { from: TEMPORARY.into(), to: name },
+                    FileStep::Create {
+                        name: TEMPORARY_FILE.into(),
+                        mode: 0o600,
+                        bytes: xml.to_bytes(),
+                    },
+                    FileStep::Rename { from: TEMPORARY_FILE.into(), to: name },
                 ]
             }
         };
@@ -115,7 +128,7 @@ impl Executor {
         self.claims.ledger.iter().next().is_some()
     }
 
-    /// Whether a file program is the executor's.
+    /// Whether the executor started this file program, as opposed to the daemon that contains it.
     pub fn owns_files(&self, id: FilesId) -> bool {
         self.claims.programs.contains_key(&id)
     }
@@ -124,16 +137,16 @@ impl Executor {
         let Some(next) = self.claims.programs.remove(&id) else { return };
         self.log_storage_failure(outcome.as_ref().err().map(|failed| failed.error));
         match (next, outcome.unwrap_or_default().pop()) {
-            (Next::ReadFiles, Some(FileFound::Listed(files))) => {
+            (Continuation::ReadFiles, Some(FileFound::Listed(files))) => {
                 for name in files.into_iter().map(|file| file.name) {
-                    let read = FileStep::Read { name: name.clone(), max: FILE_MAX };
-                    self.run_program(vec![read], Next::Restore(name));
+                    let read = FileStep::Read { name: name.clone(), max: MAX_FILE_BYTES };
+                    self.run_program(vec![read], Continuation::Restore(name));
                 }
             }
-            (Next::Restore(name), Some(FileFound::Content(Some(bytes)))) => {
+            (Continuation::Restore(name), Some(FileFound::Content(Some(bytes)))) => {
                 self.restore_claim(&name, &bytes);
             }
-            (Next::ReadFiles | Next::Restore(_), _) => {}
+            (Continuation::ReadFiles | Continuation::Restore(_), _) => {}
             (next, _) => return self.continue_action(now, next),
         }
         if self.claims.programs.is_empty() {
@@ -141,11 +154,11 @@ impl Executor {
         }
     }
 
-    fn continue_action(&mut self, now: Now, next: Next) {
+    fn continue_action(&mut self, now: Now, next: Continuation) {
         match next {
-            Next::Launch(id) => self.launch(now, id),
-            Next::Report(id, outcome) => self.report(now, id, *outcome),
-            Next::ReadFiles | Next::Restore(_) | Next::Nothing => {}
+            Continuation::Launch(id) => self.launch(now, id),
+            Continuation::Report(id, outcome) => self.report(now, id, *outcome),
+            Continuation::ReadFiles | Continuation::Restore(_) | Continuation::Nothing => {}
         }
     }
 
@@ -160,13 +173,13 @@ impl Executor {
                 self.claims.ledger.restore(rsc, claim);
             }
             None => {
-                let text = format!("Ignoring the damaged record {file} of an active resource");
-                self.log(Level::Warning, text);
+                let xml = format!("Ignoring the damaged record {file} of an active resource");
+                self.log(Level::Warning, xml);
             }
         }
     }
 
-    fn run_program(&mut self, steps: Vec<FileStep>, next: Next) {
+    fn run_program(&mut self, steps: Vec<FileStep>, next: Continuation) {
         let id = FilesId(FIRST_PROGRAM + self.claims.program_count);
         self.claims.program_count += 1;
         self.claims.programs.insert(id, next);
@@ -178,11 +191,11 @@ impl Executor {
         let was_failing = std::mem::replace(&mut self.claims.is_failing, error.is_some());
         if let Some(FileError::System(errno)) = error.filter(|_| !was_failing) {
             let why = pcmk_types::codes::LegacyCode(-errno).text();
-            let text = format!(
+            let xml = format!(
                 "Cannot keep the record of active resources in /run: {why}. Agents still run, but \
                  if this daemon restarts, only probes and the CIB will show what is active"
             );
-            self.log(Level::Warning, text);
+            self.log(Level::Warning, xml);
         }
     }
 }
@@ -195,7 +208,7 @@ fn agent_of(op: &Op) -> Agent {
 /// A resource's ID may have any length and characters, so its hash makes the name unique.
 fn file_name(rsc: &str) -> String {
     let plain = rsc.chars().filter(|c| c.is_ascii_alphanumeric() || "-_.".contains(*c));
-    let mut name: String = PREFIX.chars().chain(plain.take(64)).collect();
+    let mut name: String = FILE_PREFIX.chars().chain(plain.take(64)).collect();
     let _ = write!(name, "-{:016x}", Print::of(rsc.as_bytes()).hash);
     name
 }

@@ -1,9 +1,9 @@
-//! What clients ask for.
+//! Authorizes and executes the requests of clients.
 
 use std::sync::Arc;
 
 use pcmk_proto::executor::{HAS_CLAIMS, IS_REFRESH, PROTOCOL, WANTS_CLAIMS};
-use pcmk_proto::xml::Text;
+use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::LegacyCode;
@@ -12,110 +12,101 @@ use sansio::edge::{Conn, Level};
 use sansio::{Now, mutant};
 
 use super::op::Op;
-use super::{Executor, OPS_OF_RESOURCE, RESOURCES, Resource, seconds};
-use crate::request::Request;
+use super::{Executor, MAX_OPS_PER_RESOURCE, MAX_RESOURCES, Resource, errno, seconds};
+use crate::request::{Request, RequestKind};
 
-/// Numbers of errors as they are sent, negative.
-mod errno {
-    pub(super) const EACCES: i32 = -13;
-    pub(super) const ENOMEM: i32 = -12;
-    pub(super) const ENODEV: i32 = -19;
-    pub(super) const EINVAL: i32 = -22;
-    pub(in crate::daemon) const EPROTO: i32 = -71;
-    pub(super) const EPROTONOSUPPORT: i32 = -93;
-    pub(in crate::daemon) const EOPNOTSUPP: i32 = -95;
-    pub(super) const ENOBUFS: i32 = -105;
-    pub(super) const EINPROGRESS: i32 = -115;
-}
-pub(super) use errno::EOPNOTSUPP as NOT_THERE_TO_CANCEL;
-pub(super) use errno::EPROTO as NOT_UNDERSTOOD;
-
-/// What becomes of a request.
-struct Answer {
+/// The result of handling a request.
+struct Response {
     rc: i32,
-    /// The reply, where it says more than `rc`.
-    reply: Option<Text>,
-    /// Whether everybody is told.
+    /// The reply, if it carries more than `rc`.
+    reply: Option<XmlBuilder>,
+    /// Whether all clients are notified of the request.
     notify: bool,
 }
 
-impl Answer {
+impl Response {
     fn rc(rc: i32) -> Self {
         Self { rc, reply: None, notify: false }
     }
 
-    fn told(rc: i32) -> Self {
+    fn notifying(rc: i32) -> Self {
         Self { rc, reply: None, notify: true }
     }
 
-    fn reply(reply: Text) -> Self {
+    fn reply(reply: XmlBuilder) -> Self {
         Self { rc: 0, reply: Some(reply), notify: false }
     }
 }
 
 impl Executor {
-    /// A request of a client; `number` is that of its message.
-    pub(super) fn request(&mut self, now: Now, conn: Conn, number: i32, request: &Request) {
+    /// Handles a request, and replies with the same IPC message ID.
+    pub(super) fn on_request(&mut self, now: Now, conn: Conn, message_id: i32, request: &Request) {
         let Some(client) = self.clients.get(conn) else { return };
         if client.name.is_none() {
             let name = request.client_name().map_or(client.peer.pid.to_string(), str::to_owned);
             self.clients.set_name(conn, &name);
         }
-        let answer = if self.is_allowed(conn, request.op()) {
+        let response = if self.is_allowed(conn, request.kind()) {
             self.perform(now, conn, request)
         } else {
             let text = format!(
                 "Rejecting IPC request '{}' from unprivileged client {}",
                 request.op(),
-                self.label(conn)
+                self.client_label(conn)
             );
             self.log(Level::Warning, text);
-            Answer::rc(errno::EACCES)
+            Response::rc(errno::EACCES)
         };
-        let reply = answer.reply.unwrap_or_else(|| reply(answer.rc, request.call));
-        self.send_reply(conn, number, &reply);
-        if answer.notify {
-            self.tell_of_request(answer.rc, request);
+        let reply = response.reply.unwrap_or_else(|| reply(response.rc, request.call));
+        self.send_reply(conn, message_id, &reply);
+        if response.notify {
+            self.notify_request(response.rc, request);
         }
     }
 
-    /// [EXE-1] What touches the machine or shows what is on it is for root and
-    /// the cluster's user: it would be a way around the access lists of the CIB.
-    fn is_allowed(&self, conn: Conn, op: &str) -> bool {
+    /// [EXE-1] Only root and the cluster user may change the node or read its state. For any other
+    /// user, these requests would bypass the CIB's ACLs.
+    fn is_allowed(&self, conn: Conn, kind: RequestKind) -> bool {
         let privileged = self.clients.get(conn).is_some_and(|client| client.privileged);
-        let harmless = matches!(op, "register" | "lrmd_rsc_poke");
-        let weaker = mutant::active("EXE-1/weaken") && op == "lrmd_rsc_cancel";
-        privileged || harmless || weaker || mutant::active("EXE-1/remove") || !is_known(op)
+        let harmless =
+            matches!(kind, RequestKind::RegisterClient | RequestKind::Poke | RequestKind::Unknown);
+        let is_cancel_allowed = mutant::active("EXE-1/weaken") && kind == RequestKind::Cancel;
+        privileged || harmless || is_cancel_allowed || mutant::active("EXE-1/remove")
     }
 
-    fn perform(&mut self, now: Now, conn: Conn, request: &Request) -> Answer {
-        match request.op() {
-            "register" => self.sign_on(now, conn, request),
-            "lrmd_rsc_register" => Answer::told(self.register(now, request)),
-            "lrmd_rsc_info" => Answer::reply(self.info(request)),
-            "lrmd_rsc_unregister" => {
-                let rc = self.unregister(now, request);
-                let notify = matches!(rc, 0 | errno::EINPROGRESS);
-                Answer { rc, reply: None, notify }
+    fn perform(&mut self, now: Now, conn: Conn, request: &Request) -> Response {
+        match request.kind() {
+            RequestKind::RegisterClient => self.register_client(now, conn, request),
+            RequestKind::RegisterResource => {
+                Response::notifying(self.register_resource(now, request))
             }
-            "lrmd_rsc_exec" => Answer::rc(self.execute(now, conn, request)),
-            "lrmd_rsc_cancel" => Answer::rc(self.cancel_request(now, request)),
-            "lrmd_rsc_poke" => Answer::told(0),
-            "lrmd_check" => Answer::rc(self.check_watchdog(request)),
-            "lrmd_alert_exec" => Answer::rc(self.alert(conn, request)),
-            "lrmd_get_recurring" => Answer::reply(self.recurring(request)),
-            "lrmd_get_claims" => Answer::reply(self.claims_page(request)),
-            "ipc_fwd" => Answer::rc(errno::EPROTONOSUPPORT),
-            other => {
-                let text =
-                    format!("Unknown IPC request '{other}' from client {}", self.label(conn));
+            RequestKind::ResourceInfo => Response::reply(self.resource_info(request)),
+            RequestKind::UnregisterResource => {
+                let rc = self.unregister_resource(now, request);
+                let notify = matches!(rc, 0 | errno::EINPROGRESS);
+                Response { rc, reply: None, notify }
+            }
+            RequestKind::Execute => Response::rc(self.execute(now, conn, request)),
+            RequestKind::Cancel => Response::rc(self.cancel_request(now, request)),
+            RequestKind::Poke => Response::notifying(0),
+            RequestKind::CheckWatchdog => Response::rc(self.check_watchdog(request)),
+            RequestKind::Alert => Response::rc(self.queue_alert(conn, request)),
+            RequestKind::ListRecurring => Response::reply(self.list_recurring(request)),
+            RequestKind::ListClaims => Response::reply(self.claims_page(request)),
+            RequestKind::ForwardIpc => Response::rc(errno::EPROTONOSUPPORT),
+            RequestKind::Unknown => {
+                let other = request.op();
+                let text = format!(
+                    "Unknown IPC request '{other}' from client {}",
+                    self.client_label(conn)
+                );
                 self.log(Level::Error, text);
-                Answer::rc(errno::EOPNOTSUPP)
+                Response::rc(errno::EOPNOTSUPP)
             }
         }
     }
 
-    fn sign_on(&mut self, now: Now, conn: Conn, request: &Request) -> Answer {
+    fn register_client(&mut self, now: Now, conn: Conn, request: &Request) -> Response {
         let version = request.attr("lrmd_protocol_version").unwrap_or_default();
         let major = version.split('.').next().and_then(|text| text.parse::<u32>().ok());
         let mut rc = 0;
@@ -125,6 +116,7 @@ impl Executor {
             self.log(Level::Error, text);
             rc = errno::EPROTO;
         }
+        // Only pacemaker-remoted proxies IPC.
         if request.attr("lrmd_is_ipc_provider").is_some_and(is_true) {
             rc = errno::EPROTONOSUPPORT;
         }
@@ -132,69 +124,72 @@ impl Executor {
         let mut text = reply(rc, request.call);
         text.set("lrmd_op", "register").set("lrmd_clientid", &id);
         text.set("lrmd_protocol_version", PROTOCOL);
-        text.number("uptime", seconds(now).saturating_sub(self.started_wall_s));
-        text.set_some("node_start_state", self.config.start_state.as_deref());
+        text.set_number("uptime", seconds(now).saturating_sub(self.started_wall_s));
+        text.set_opt("node_start_state", self.config.start_state.as_deref());
         let is_privileged = self.clients.get(conn).is_some_and(|client| client.privileged);
         if is_privileged && request.attr(WANTS_CLAIMS).is_some() {
             text.set(HAS_CLAIMS, if self.has_claims() { "true" } else { "false" });
         }
-        Answer { rc, reply: Some(text), notify: false }
+        Response { rc, reply: Some(text), notify: false }
     }
 
-    fn claims_page(&self, request: &Request) -> Text {
-        let after = request.rsc().and_then(|data| data.text("lrmd_rsc_id"));
-        let mut text = reply(0, request.call);
-        claims::xml::write_page(&mut text, &self.claims.ledger, after.unwrap_or_default());
-        text
+    fn claims_page(&self, request: &Request) -> XmlBuilder {
+        let after = request.rsc().and_then(|data| data.attr("lrmd_rsc_id"));
+        let mut xml = reply(0, request.call);
+        claims::xml::write_page(&mut xml, &self.claims.ledger, after.unwrap_or_default());
+        xml
     }
 
-    fn register(&mut self, now: Now, request: &Request) -> i32 {
+    fn register_resource(&mut self, now: Now, request: &Request) -> i32 {
         let Some(data) = request.rsc() else { return errno::EINVAL };
-        let Some(id) = data.owned("lrmd_rsc_id") else { return errno::EINVAL };
-        let mut fresh = Resource {
-            class: data.owned("lrmd_class"),
-            provider: data.owned("lrmd_provider"),
-            agent: data.owned("lrmd_type"),
+        let Some(id) = data.owned_attr("lrmd_rsc_id") else { return errno::EINVAL };
+        let mut resource = Resource {
+            class: data.owned_attr("lrmd_class"),
+            provider: data.owned_attr("lrmd_provider"),
+            agent: data.owned_attr("lrmd_type"),
             options: request.options(),
             ..Resource::default()
         };
-        fresh.shared = Arc::new(fresh.as_agent());
-        if let Some(known) = self.resources.get(&id) {
-            if known.same_agent(&fresh) {
+        resource.shared_agent = Arc::new(resource.as_agent());
+        if let Some(existing) = self.resources.get(&id) {
+            if existing.same_agent(&resource) {
                 self.log(Level::Notice, format!("Ignoring duplicate registration of '{id}'"));
                 return 0;
             }
-            self.forget(now, &id);
-        } else if self.resources.len() >= RESOURCES {
+            self.remove_resource(now, &id);
+        } else if self.resources.len() >= MAX_RESOURCES {
             self.log(
                 Level::Error,
-                format!("Cannot register '{id}': the limit of {RESOURCES} resources is reached"),
+                format!(
+                    "Cannot register '{id}': the limit of {MAX_RESOURCES} resources is reached"
+                ),
             );
             return errno::ENOMEM;
         }
         self.log(Level::Info, format!("Cached agent information for '{id}'"));
-        self.resources.insert(id, fresh);
+        self.resources.insert(id, resource);
         0
     }
 
-    fn info(&mut self, request: &Request) -> Text {
-        let id = request.rsc().and_then(|data| data.owned("lrmd_rsc_id"));
+    fn resource_info(&mut self, request: &Request) -> XmlBuilder {
+        let id = request.rsc().and_then(|data| data.owned_attr("lrmd_rsc_id"));
         let found = id.as_deref().and_then(|id| self.resources.get(id));
-        let mut text = reply(if found.is_some() { 0 } else { errno::ENODEV }, request.call);
+        let mut xml = reply(if found.is_some() { 0 } else { errno::ENODEV }, request.call);
         if let Some(rsc) = found {
-            text.set_some("lrmd_rsc_id", id.as_deref());
-            text.set_some("lrmd_class", rsc.class.as_deref());
-            text.set_some("lrmd_provider", rsc.provider.as_deref());
-            text.set_some("lrmd_type", rsc.agent.as_deref());
+            xml.set_opt("lrmd_rsc_id", id.as_deref());
+            xml.set_opt("lrmd_class", rsc.class.as_deref());
+            xml.set_opt("lrmd_provider", rsc.provider.as_deref());
+            xml.set_opt("lrmd_type", rsc.agent.as_deref());
         }
-        text
+        xml
     }
 
-    fn unregister(&mut self, now: Now, request: &Request) -> i32 {
-        let Some(id) = request.rsc().and_then(|data| data.owned("lrmd_rsc_id")) else {
+    /// Returns EINPROGRESS if an action is running, unless that is a repeat of a recurring action.
+    fn unregister_resource(&mut self, now: Now, request: &Request) -> i32 {
+        let Some(id) = request.rsc().and_then(|data| data.owned_attr("lrmd_rsc_id")) else {
             return errno::ENODEV;
         };
-        let is_refresh = request.rsc().is_some_and(|data| data.text(IS_REFRESH).is_some());
+        let is_refresh = request.rsc().is_some_and(|data| data.attr(IS_REFRESH).is_some());
         self.unregister_claim(now, &id, is_refresh);
         if !self.resources.contains_key(&id) {
             let text =
@@ -202,12 +197,13 @@ impl Executor {
             self.log(Level::Info, text);
             return 0;
         }
-        let running = self.busy.get(&id).and_then(|op| self.ops.get(op));
-        let in_progress = running.is_some_and(|op| !op.again);
-        self.forget(now, &id);
+        let running = self.running_ops.get(&id).and_then(|op| self.ops.get(op));
+        let in_progress = running.is_some_and(|op| !op.has_run);
+        self.remove_resource(now, &id);
         if in_progress { errno::EINPROGRESS } else { 0 }
     }
 
+    /// Queues an action. Returns its call ID, or a negative errno.
     fn execute(&mut self, now: Now, conn: Conn, request: &Request) -> i32 {
         let client = self.clients.get(conn).map(|client| client.id.clone()).unwrap_or_default();
         let Some(mut op) = Op::read(request, &client) else { return errno::EINVAL };
@@ -219,15 +215,15 @@ impl Executor {
             );
             return errno::ENODEV;
         };
-        if rsc.pending.len() + rsc.recurring.len() >= OPS_OF_RESOURCE {
+        if rsc.pending.len() + rsc.recurring.len() >= MAX_OPS_PER_RESOURCE {
             let text = format!(
-                "Cannot {} '{}': the limit of {OPS_OF_RESOURCE} queued actions is reached",
+                "Cannot {} '{}': the limit of {MAX_OPS_PER_RESOURCE} queued actions is reached",
                 op.action, op.rsc
             );
             self.log(Level::Error, text);
             return errno::ENOBUFS;
         }
-        op.agent = rsc.shared.clone();
+        op.agent = rsc.shared_agent.clone();
         let call = op.call;
         self.schedule(now, op);
         call
@@ -235,7 +231,8 @@ impl Executor {
 
     fn cancel_request(&mut self, now: Now, request: &Request) -> i32 {
         let Some(data) = request.rsc() else { return errno::EINVAL };
-        let named = data.owned("lrmd_rsc_id").zip(data.text("lrmd_rsc_action").map(Task::from));
+        let named =
+            data.owned_attr("lrmd_rsc_id").zip(data.attr("lrmd_rsc_action").map(Task::from));
         let Some((id, action)) = named else { return errno::EINVAL };
         if !self.resources.contains_key(&id) {
             return errno::ENODEV;
@@ -243,25 +240,25 @@ impl Executor {
         self.cancel(now, &id, &action, data.milliseconds("lrmd_rsc_interval"))
     }
 
-    /// A watchdog that would not end this node before others rely on it is worse
-    /// than no executor: the daemon ends and is not started again.
+    /// Checks `stonith-watchdog-timeout` against sbd's timeout. If the watchdog could reset this
+    /// node later than its peers assume, the daemon exits with a status that prevents a respawn.
     fn check_watchdog(&mut self, request: &Request) -> i32 {
-        let wanted = request.data().and_then(|data| data.text("lrmd_watchdog"));
+        let configured = request.data().and_then(|data| data.attr("lrmd_watchdog"));
         let sbd = self.config.sbd_timeout_ms.map(|ms| u32::try_from(ms).unwrap_or(u32::MAX));
-        let wanted_ms = pcmk_types::interval::stonith_watchdog_ms(
-            STONITH_WATCHDOG_TIMEOUT.text(wanted),
+        let configured_ms = pcmk_types::interval::stonith_watchdog_ms(
+            STONITH_WATCHDOG_TIMEOUT.text(configured),
             sbd.unwrap_or(0),
         );
-        let why = match sbd {
-            _ if wanted_ms == 0 => return 0,
+        let problem = match sbd {
+            _ if configured_ms == 0 => return 0,
             None => "configured but SBD not active".to_owned(),
-            Some(sbd) if wanted_ms < sbd => format!("too short (must be >={sbd}ms)"),
+            Some(sbd) if configured_ms < sbd => format!("too short (must be >={sbd}ms)"),
             Some(_) => return 0,
         };
         let text = format!(
-            "Shutting down: stonith-watchdog-timeout ({}) {why}; set SBD_WATCHDOG_TIMEOUT or \
+            "Shutting down: stonith-watchdog-timeout ({}) {problem}; set SBD_WATCHDOG_TIMEOUT or \
              unset stonith-watchdog-timeout",
-            wanted.unwrap_or_default()
+            configured.unwrap_or_default()
         );
         self.log(Level::Critical, text);
         self.out
@@ -269,26 +266,26 @@ impl Executor {
         0
     }
 
-    fn recurring(&mut self, request: &Request) -> Text {
+    fn list_recurring(&mut self, request: &Request) -> XmlBuilder {
         let data = request.data().filter(|data| data.is("lrmd_rsc"));
-        let id = data.and_then(|data| data.owned("lrmd_rsc_id"));
-        let known = id.as_ref().is_none_or(|id| self.resources.contains_key(id));
-        let mut text = reply(if known { 0 } else { errno::ENODEV }, request.call);
-        let root = text.root();
+        let id = data.and_then(|data| data.owned_attr("lrmd_rsc_id"));
+        let exists = id.as_ref().is_none_or(|id| self.resources.contains_key(id));
+        let mut xml = reply(if exists { 0 } else { errno::ENODEV }, request.call);
+        let root = xml.root();
         for (name, rsc) in &self.resources {
             if id.as_ref().is_some_and(|id| id != name) {
                 continue;
             }
-            let node = text.add(root, "lrmd_rsc");
-            text.set_of(node, "lrmd_rsc_id", name);
+            let node = xml.add_element(root, "lrmd_rsc");
+            xml.set_on(node, "lrmd_rsc_id", name);
             for op in rsc.recurring.iter().filter_map(|op| self.ops.get(op)) {
-                let child = text.add(node, "lrmd_rsc_op");
-                text.set_of(child, "lrmd_rsc_action", op.action.as_str());
-                text.set_of(child, "lrmd_rsc_interval", &op.interval_ms.to_string());
-                text.set_of(child, "lrmd_timeout", &op.timeout_ms.to_string());
+                let child = xml.add_element(node, "lrmd_rsc_op");
+                xml.set_on(child, "lrmd_rsc_action", op.action.as_str());
+                xml.set_on(child, "lrmd_rsc_interval", &op.interval_ms.to_string());
+                xml.set_on(child, "lrmd_timeout", &op.timeout_ms.to_string());
             }
         }
-        text
+        xml
     }
 }
 
@@ -304,26 +301,10 @@ impl Resource {
     }
 }
 
-fn is_known(op: &str) -> bool {
-    const KNOWN: [&str; 10] = [
-        "lrmd_get_claims",
-        "ipc_fwd",
-        "lrmd_rsc_register",
-        "lrmd_rsc_info",
-        "lrmd_rsc_unregister",
-        "lrmd_rsc_exec",
-        "lrmd_rsc_cancel",
-        "lrmd_check",
-        "lrmd_alert_exec",
-        "lrmd_get_recurring",
-    ];
-    KNOWN.contains(&op)
-}
-
-/// A reply that says no more than how it went.
-pub(super) fn reply(rc: i32, call: i32) -> Text {
-    let mut text = Text::new("lrmd_reply");
-    text.set("lrmd_origin", "execd").number("lrmd_rc", LegacyCode(rc).0);
-    text.number("lrmd_callid", call);
-    text
+/// A reply that carries only the return code and the call ID.
+pub(super) fn reply(rc: i32, call: i32) -> XmlBuilder {
+    let mut xml = XmlBuilder::new("lrmd_reply");
+    xml.set("lrmd_origin", "execd").set_number("lrmd_rc", LegacyCode(rc).0);
+    xml.set_number("lrmd_callid", call);
+    xml
 }

@@ -1,10 +1,11 @@
-//! Fence devices: the fencer runs their agents, the executor is its client for
-//! the whole life of the resource.
+//! Actions on fence devices. The fencer runs their agents, so the executor turns each action into
+//! requests to the fencer.
 //!
 //! ```text
 //!   start    st_device_register, then st_execute monitor
-//!   monitor  st_execute monitor           probe  what start and stop left behind
+//!   monitor  st_execute monitor
 //!   stop     st_device_remove
+//!   probe    no request; reports the state after the last start or stop
 //! ```
 
 use std::collections::{BTreeMap, VecDeque};
@@ -21,21 +22,20 @@ use sansio::Now;
 use sansio::edge::{Conn, Frame, Level, Output};
 
 use super::op::OpId;
-use super::{Executor, Wake};
+use super::{Executor, Timer};
 
-/// How often the fencer is looked for before an action fails.
-const ATTEMPTS: u32 = 10;
-const RETRY: Duration = Duration::from_secs(1);
+/// How many connection attempts are made before the waiting actions fail.
+const MAX_CONNECT_ATTEMPTS: u32 = 10;
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// What a probe is answered.
+/// The state of a fence device as of its last start or stop. A probe reports it without contacting
+/// the fencer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Probe {
-    /// Not started here.
+pub(super) enum DeviceState {
     #[default]
     NotRunning,
-    /// Started here.
     Running,
-    /// It was, and then the fencer went away.
+    /// The device was running when the connection to the fencer was lost.
     Unknown,
 }
 
@@ -47,27 +47,29 @@ pub(super) struct Fencer {
     state: State,
     /// Actions that wait for the connection.
     waiting: VecDeque<OpId>,
-    /// Requests whose response is to come, by their number.
-    asked: BTreeMap<i32, Asked>,
-    /// Calls whose result is to come as an event.
-    calls: BTreeMap<i32, OpId>,
-    messages: i32,
+    /// The synchronous requests that await a response, by IPC message ID.
+    pending_requests: BTreeMap<i32, Purpose>,
+    /// The asynchronous calls that await their result as an event, by call ID.
+    pending_calls: BTreeMap<i32, OpId>,
+    last_message_id: i32,
     last_call: i32,
 }
 
+/// The progress of the connection, which is opened when an action first needs it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Off,
     Connecting { attempts: u32 },
-    SigningOn,
+    Registering,
     Ready,
 }
 
+/// What a synchronous request was sent for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Asked {
-    SignOn,
-    Register(OpId),
-    Remove(OpId),
+enum Purpose {
+    RegisterClient,
+    RegisterDevice(OpId),
+    RemoveDevice(OpId),
 }
 
 impl Fencer {
@@ -77,9 +79,9 @@ impl Fencer {
             conn: Conn(0),
             state: State::Off,
             waiting: VecDeque::new(),
-            asked: BTreeMap::new(),
-            calls: BTreeMap::new(),
-            messages: 0,
+            pending_requests: BTreeMap::new(),
+            pending_calls: BTreeMap::new(),
+            last_message_id: 0,
             last_call: 0,
         }
     }
@@ -88,25 +90,33 @@ impl Fencer {
     pub(super) fn owns(&self, conn: Conn) -> bool {
         self.state != State::Off && self.conn == conn
     }
+
+    pub(super) fn check_invariants(&self) {
+        debug_assert!(
+            self.waiting.is_empty() || !matches!(self.state, State::Off | State::Ready),
+            "an action waits for a connection that is not being opened"
+        );
+    }
 }
 
 impl Executor {
     /// Begins an action on a fence device.
-    pub(super) fn launch_fencing(&mut self, now: Now, id: OpId) {
+    pub(super) fn launch_device_action(&mut self, now: Now, id: OpId) {
         let Some(op) = self.ops.get_mut(&id) else { return };
-        if op.begun.is_none() {
-            // Unlike a resource agent's, a device's repeated monitor is timed in Pacemaker too.
-            (op.begun, op.begun_wall_s) = (Some(now.mono), super::seconds(now));
+        if op.started_at.is_none() {
+            // As in upstream, every run of a device's recurring monitor is timed, not only the
+            // first.
+            (op.started_at, op.started_wall_s) = (Some(now.mono), super::seconds(now));
         }
-        let probe = self.resources.get(&op.rsc).map(|rsc| rsc.probe).unwrap_or_default();
+        let probe = self.resources.get(&op.rsc).map(|rsc| rsc.device_state).unwrap_or_default();
         let action = op.action.to_lowercase();
         let is_probe = action == Task::Monitor && !op.recurs();
         if is_probe {
-            return self.fencing_ended(now, id, probed(probe));
+            return self.complete_device_action(now, id, probe_result(probe));
         }
         if self.fencer.state != State::Ready {
             self.fencer.waiting.push_back(id);
-            return self.want_fencer();
+            return self.ensure_fencer_connection();
         }
         match action {
             Task::Start => self.register_device(id),
@@ -115,12 +125,12 @@ impl Executor {
             _ => {
                 let reason = "Invalid fence device action (bug?)";
                 let failed = Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::Error, reason);
-                self.ended(now, id, failed);
+                self.complete_op(now, id, failed);
             }
         }
     }
 
-    fn want_fencer(&mut self) {
+    fn ensure_fencer_connection(&mut self) {
         if self.fencer.state == State::Off {
             self.connect_fencer(1);
         }
@@ -132,32 +142,31 @@ impl Executor {
         self.out.push(Output::Connect { conn: self.fencer.conn, service: SERVICE.into() });
     }
 
-    /// The time to try again has come.
-    pub(super) fn reach_fencer(&mut self, _: Now) {
+    pub(super) fn retry_fencer_connection(&mut self) {
         if let State::Connecting { attempts } = self.fencer.state {
             self.connect_fencer(attempts + 1);
         }
     }
 
-    pub(super) fn fencer_connected(&mut self) {
-        self.fencer.state = State::SigningOn;
-        self.ask_fencer(&registration("pacemaker-execd"), Some(Asked::SignOn));
+    pub(super) fn on_fencer_connected(&mut self) {
+        self.fencer.state = State::Registering;
+        self.send_to_fencer(&registration("pacemaker-execd"), Some(Purpose::RegisterClient));
     }
 
-    /// Sends a request; one with a use for the response gets one.
-    fn ask_fencer(&mut self, text: &str, asked: Option<Asked>) {
-        self.fencer.messages = self.fencer.messages.checked_add(1).unwrap_or(1);
-        let number = self.fencer.messages;
-        let flags = if asked.is_some() { Flags::CLIENT_RESPONSE } else { Flags::NONE };
+    /// Sends a request. With a `purpose`, it asks for an IPC response.
+    fn send_to_fencer(&mut self, text: &str, purpose: Option<Purpose>) {
+        self.fencer.last_message_id = self.fencer.last_message_id.checked_add(1).unwrap_or(1);
+        let number = self.fencer.last_message_id;
+        let flags = if purpose.is_some() { Flags::CLIENT_RESPONSE } else { Flags::NONE };
         match self.fencer.codec.request(number, flags, text.as_bytes()) {
             Ok(frame) => {
-                if let Some(asked) = asked {
-                    self.fencer.asked.insert(number, asked);
+                if let Some(purpose) = purpose {
+                    self.fencer.pending_requests.insert(number, purpose);
                 }
                 self.out.push(Output::Frame { conn: self.fencer.conn, frame });
             }
             Err(why) => {
-                // Nobody will answer what was not asked.
+                // No reply will come to a request that was not sent.
                 let conn = self.fencer.conn;
                 let why = why.to_string();
                 self.log(Level::Error, format!("Could not send request to the fencer: {why}"));
@@ -186,13 +195,13 @@ impl Executor {
             parameters: &op.parameters,
         };
         let (_, text) = self.call(command, options::SYNC, 0);
-        self.ask_fencer(&text, Some(Asked::Register(id)));
+        self.send_to_fencer(&text, Some(Purpose::RegisterDevice(id)));
     }
 
     fn remove_device(&mut self, id: OpId) {
         let Some(name) = self.ops.get(&id).map(|op| op.rsc.clone()) else { return };
         let (_, text) = self.call(Command::RemoveDevice(&name), options::SYNC, 0);
-        self.ask_fencer(&text, Some(Asked::Remove(id)));
+        self.send_to_fencer(&text, Some(Purpose::RemoveDevice(id)));
     }
 
     fn monitor_device(&mut self, id: OpId) {
@@ -200,12 +209,12 @@ impl Executor {
         let (name, timeout_s) = (op.rsc.clone(), op.timeout_ms / 1000);
         let command = Command::Execute { device: &name, action: "monitor" };
         let (call, text) = self.call(command, 0, timeout_s);
-        self.fencer.calls.insert(call, id);
-        self.ask_fencer(&text, None);
+        self.fencer.pending_calls.insert(call, id);
+        self.send_to_fencer(&text, None);
     }
 
-    /// A message of the fencer.
-    pub(super) fn fencer_said(&mut self, now: Now, frame: &Frame) {
+    /// Handles a response or an event from the fencer.
+    pub(super) fn on_fencer_frame(&mut self, now: Now, frame: &Frame) {
         let read = self.fencer.codec.read(frame).map_err(|why| why.to_string());
         let doc = read.and_then(|read| {
             Document::parse(&read.text).map(|doc| (read.id, doc)).map_err(|why| why.to_string())
@@ -219,78 +228,81 @@ impl Executor {
         };
         let message = Incoming(doc.root());
         if frame.channel == sansio::edge::Channel::Response {
-            if let Some(asked) = self.fencer.asked.remove(&number) {
-                self.fencer_answered(now, asked, message);
+            if let Some(purpose) = self.fencer.pending_requests.remove(&number) {
+                self.on_fencer_response(now, purpose, message);
             }
             return;
         }
         if message.kind() == Some(EventKind::Reply)
-            && let Some(id) = message.call_id().and_then(|call| self.fencer.calls.remove(&call))
+            && let Some(id) =
+                message.call_id().and_then(|call| self.fencer.pending_calls.remove(&call))
         {
-            self.fencing_ended(now, id, message.outcome());
+            self.complete_device_action(now, id, message.outcome());
         }
     }
 
-    fn fencer_answered(&mut self, now: Now, asked: Asked, message: Incoming<'_>) {
-        match asked {
-            Asked::SignOn if message.is_registration() => {
+    fn on_fencer_response(&mut self, now: Now, purpose: Purpose, message: Incoming<'_>) {
+        match purpose {
+            Purpose::RegisterClient if message.is_registration() => {
                 self.fencer.state = State::Ready;
                 self.log(Level::Debug, "Connected to the fencer".into());
                 for id in std::mem::take(&mut self.fencer.waiting) {
-                    self.launch_fencing(now, id);
+                    self.launch_device_action(now, id);
                 }
             }
-            Asked::SignOn => {
+            Purpose::RegisterClient => {
                 let (conn, why) =
                     (self.fencer.conn, "the fencer rejected the registration".to_owned());
                 self.out.push(Output::Close { conn, why: why.clone() });
-                self.fencer_lost(now, &why);
+                self.on_fencer_closed(now, &why);
             }
-            Asked::Register(id) => match message.outcome() {
+            Purpose::RegisterDevice(id) => match message.outcome() {
                 outcome if outcome.is_ok() => self.monitor_device(id),
-                outcome => self.fencing_ended(now, id, outcome),
+                outcome => self.complete_device_action(now, id, outcome),
             },
-            Asked::Remove(id) => {
+            Purpose::RemoveDevice(id) => {
                 let mut outcome = message.outcome();
                 if outcome.is_ok() {
-                    // The reference's text for no error, which it keeps in the history.
+                    // Upstream sets this exit reason on a successful stop, and it appears in the
+                    // history.
                     outcome.reason = Some("OK".into());
                 }
-                self.fencing_ended(now, id, outcome);
+                self.complete_device_action(now, id, outcome);
             }
         }
     }
 
-    /// The fencer cannot be reached, or is there no more. What it was asked is
-    /// unknown, and so is what it still knows.
-    pub(super) fn fencer_lost(&mut self, now: Now, why: &str) {
+    /// Handles a failed connection attempt or a lost connection. After a loss, the results of
+    /// pending requests are unknown, and so is whether the fencer still has the devices.
+    pub(super) fn on_fencer_closed(&mut self, now: Now, why: &str) {
         if let State::Connecting { attempts } = self.fencer.state
-            && attempts < ATTEMPTS
+            && attempts < MAX_CONNECT_ATTEMPTS
         {
-            return self.arm(now.mono + RETRY, Wake::Fencer);
+            return self.arm(now.mono + RETRY_DELAY, Timer::FencerRetry);
         }
         let was_ready = self.fencer.state == State::Ready;
         self.fencer.state = State::Off;
-        self.fencer.asked.clear();
-        self.fencer.calls.clear();
+        self.fencer.pending_requests.clear();
+        self.fencer.pending_calls.clear();
         let waiting = std::mem::take(&mut self.fencer.waiting);
         if !was_ready {
             self.log(
                 Level::Error,
-                format!("Could not connect to fencer in {ATTEMPTS} attempts: {why}"),
+                format!("Could not connect to fencer in {MAX_CONNECT_ATTEMPTS} attempts: {why}"),
             );
             for id in waiting {
-                self.fencing_ended(now, id, not_connected("No connection to fencer"));
+                self.complete_device_action(now, id, not_connected("No connection to fencer"));
             }
             return;
         }
         let text = "Connection to fencer lost (any pending operations for fence devices will be \
                     considered failed)";
         self.log(Level::Warning, text.into());
-        self.fail_all_fencing(now);
+        self.fail_all_device_actions(now);
     }
 
-    fn fail_all_fencing(&mut self, now: Now) {
+    /// [EXE-12] Fails every running, queued and recurring action of every fence device.
+    fn fail_all_device_actions(&mut self, now: Now) {
         let is_device = |class: &Option<String>| {
             class.as_deref().is_some_and(|class| class.eq_ignore_ascii_case("stonith"))
         };
@@ -299,8 +311,8 @@ impl Executor {
             .iter_mut()
             .filter(|(_, rsc)| is_device(&rsc.class))
             .map(|(name, rsc)| {
-                if rsc.probe == Probe::Running {
-                    rsc.probe = Probe::Unknown;
+                if rsc.device_state == DeviceState::Running {
+                    rsc.device_state = DeviceState::Unknown;
                 }
                 name.clone()
             })
@@ -309,38 +321,39 @@ impl Executor {
             let Some(rsc) = self.resources.get_mut(&name) else { continue };
             rsc.due.clear();
             let mut all = rsc.recurring.clone();
-            // Those that have not begun come again too, if they recur.
+            // A recurring action that has not started yet must be rescheduled after its failure,
+            // too.
             for id in std::mem::take(&mut rsc.pending) {
                 all.push(id);
                 if self.ops.get(&id).is_some_and(|op| op.recurs()) {
                     rsc.recurring.push(id);
                 }
             }
-            let running = self.busy.get(&name).filter(|id| !all.contains(id)).copied();
+            let running = self.running_ops.get(&name).filter(|id| !all.contains(id)).copied();
             for id in all.into_iter().chain(running) {
-                self.disarm(Wake::Interval(id));
-                self.disarm(Wake::Delay(id));
-                self.fencing_ended(now, id, not_connected("Lost connection to fencer"));
+                self.disarm(Timer::Interval(id));
+                self.disarm(Timer::StartDelay(id));
+                self.complete_device_action(now, id, not_connected("Lost connection to fencer"));
             }
         }
     }
 
-    /// What the fencer's result means for clients of the executor.
-    fn fencing_ended(&mut self, now: Now, id: OpId, result: Outcome) {
+    /// Completes an action with the fencer's result, and updates the state that probes report.
+    fn complete_device_action(&mut self, now: Now, id: OpId, result: Outcome) {
         let Some(op) = self.ops.get(&id) else { return };
         let (name, action) = (op.rsc.clone(), op.action.to_lowercase());
-        let outcome = simplified(&action, result);
+        let outcome = to_action_result(&action, result);
         if outcome.is_ok()
             && !op.cancelled
             && let Some(rsc) = self.resources.get_mut(&name)
         {
             match action {
-                Task::Start => rsc.probe = Probe::Running,
-                Task::Stop => rsc.probe = Probe::NotRunning,
+                Task::Start => rsc.device_state = DeviceState::Running,
+                Task::Stop => rsc.device_state = DeviceState::NotRunning,
                 _ => {}
             }
         }
-        self.ended(now, id, outcome);
+        self.complete_op(now, id, outcome);
     }
 }
 
@@ -352,11 +365,11 @@ fn not_connected(reason: &str) -> Outcome {
     Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, reason)
 }
 
-fn probed(probe: Probe) -> Outcome {
-    match probe {
-        Probe::Running => Outcome::done(ocf::OK),
-        Probe::Unknown => not_connected("Lost connection to fencer"),
-        Probe::NotRunning => Outcome {
+fn probe_result(state: DeviceState) -> Outcome {
+    match state {
+        DeviceState::Running => Outcome::done(ocf::OK),
+        DeviceState::Unknown => not_connected("Lost connection to fencer"),
+        DeviceState::NotRunning => Outcome {
             exit: ocf::UNKNOWN_ERROR,
             status: ExecStatus::NoFenceDevice,
             ..Outcome::default()
@@ -364,7 +377,8 @@ fn probed(probe: Probe) -> Outcome {
     }
 }
 
-fn simplified(action: &Task, result: Outcome) -> Outcome {
+/// Maps the fencer's result to the statuses that the controller expects of a resource action.
+fn to_action_result(action: &Task, result: Outcome) -> Outcome {
     let mut outcome = result;
     if outcome.exit != ocf::OK {
         outcome.exit = ocf::UNKNOWN_ERROR;

@@ -1,8 +1,8 @@
-//! What clients are told.
+//! Sends replies and notifications to clients.
 
 use messaging::ipc::{Flags, IpcError};
-use pcmk_proto::executor::options::{CHANGES_ONLY, ORIGINATOR_ONLY};
-use pcmk_proto::xml::Text;
+use pcmk_proto::executor::CallOptions;
+use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::interval::readable_interval;
 use pcmk_types::{ExecStatus, Task};
 use sansio::Now;
@@ -12,32 +12,33 @@ use super::Executor;
 use super::op::Op;
 use crate::request::Request;
 
-/// What is left of an output that no message has room for, in bytes.
-const OUTPUT_SHORT: usize = 4096;
+/// How much of an agent's output is kept if the full result does not fit in an IPC message.
+const TRUNCATED_OUTPUT_BYTES: usize = 4096;
 
 impl Executor {
-    pub(super) fn send_reply(&mut self, conn: Conn, number: i32, reply: &Text) {
-        match self.clients.response(conn, number, Flags::NONE, &reply.bytes()) {
+    pub(super) fn send_reply(&mut self, conn: Conn, number: i32, reply: &XmlBuilder) {
+        match self.clients.response(conn, number, Flags::NONE, &reply.to_bytes()) {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
             Err(why) => {
-                let label = self.label(conn);
+                let label = self.client_label(conn);
                 self.log(Level::Warning, format!("Reply to client {label} failed: {why}"));
             }
         }
     }
 
-    /// Tells these clients; those that have not said who they are do not expect it.
-    fn tell(&mut self, to: &[Conn], text: &Text) -> Result<(), IpcError> {
+    /// Sends a notification to these clients.
+    fn send_notification(&mut self, to: &[Conn], xml: &XmlBuilder) -> Result<(), IpcError> {
         if to.is_empty() {
             return Ok(());
         }
-        let frame = self.clients.event(Flags::NONE, &text.bytes())?;
+        let frame = self.clients.event(Flags::NONE, &xml.to_bytes())?;
         for conn in to {
             self.out.push(Output::Frame { conn: *conn, frame: frame.clone() });
         }
         Ok(())
     }
 
+    /// The clients that have sent a request. The others do not expect notifications yet.
     fn named_clients(&self) -> Vec<Conn> {
         self.clients
             .iter()
@@ -46,23 +47,24 @@ impl Executor {
             .collect()
     }
 
-    pub(super) fn tell_of_client(&mut self, conn: Conn) {
-        let mut text = Text::new("lrmd_notify");
-        text.set("lrmd_origin", "execd").set("lrmd_op", "lrmd_rsc_new_client");
+    pub(super) fn notify_new_client(&mut self, conn: Conn) {
+        let mut xml = XmlBuilder::new("lrmd_notify");
+        xml.set("lrmd_origin", "execd").set("lrmd_op", "lrmd_rsc_new_client");
         let mut to = self.named_clients();
         to.retain(|other| *other != conn);
-        // It is short: it fits.
-        let _ = self.tell(&to, &text);
+        // This message is too short to exceed the size limit.
+        let _ = self.send_notification(&to, &xml);
     }
 
-    pub(super) fn tell_of_request(&mut self, rc: i32, request: &Request) {
-        let mut text = Text::new("lrmd_notify");
-        text.set("lrmd_origin", "execd").number("lrmd_rc", rc);
-        text.number("lrmd_callid", request.call).set("lrmd_op", request.op());
+    /// Notifies all clients of a registration, an unregistration or a poke.
+    pub(super) fn notify_request(&mut self, rc: i32, request: &Request) {
+        let mut xml = XmlBuilder::new("lrmd_notify");
+        xml.set("lrmd_origin", "execd").set_number("lrmd_rc", rc);
+        xml.set_number("lrmd_callid", request.call).set("lrmd_op", request.op());
         let rsc = request.rsc();
-        text.set_some("lrmd_rsc_id", rsc.and_then(|data| data.text("lrmd_rsc_id")));
+        xml.set_opt("lrmd_rsc_id", rsc.and_then(|data| data.attr("lrmd_rsc_id")));
         let to = self.named_clients();
-        if let Err(why) = self.tell(&to, &text) {
+        if let Err(why) = self.send_notification(&to, &xml) {
             self.log(
                 Level::Warning,
                 format!("Could not notify clients of {}: {why}", request.op()),
@@ -70,17 +72,18 @@ impl Executor {
         }
     }
 
-    /// Tells of an action's end, unless its client wants changes only and this
-    /// is none. `deleted`: its resource is not registered any more.
-    pub(super) fn tell_of_op(&mut self, now: Now, op: &mut Op, deleted: bool) {
-        let (exec_ms, queue_ms) = times(now, op);
-        self.log_ended(op, exec_ms, queue_ms);
+    /// [EXE-13] Logs an action's result and notifies the clients, unless only changes were
+    /// requested and the result is unchanged. `deleted` is set if the resource has been
+    /// unregistered.
+    pub(super) fn notify_result(&mut self, now: Now, op: &mut Op, deleted: bool) {
+        let (exec_ms, queue_ms) = exec_and_queue_ms(now, op);
+        self.log_result(op, exec_ms, queue_ms);
         let result = (op.outcome.exit, op.outcome.status.number());
-        if op.told == Some(result) && op.options & CHANGES_ONLY != 0 {
+        if op.last_notified == Some(result) && op.options.contains(CallOptions::CHANGES_ONLY) {
             return;
         }
-        op.told = Some(result);
-        let to = if op.options & ORIGINATOR_ONLY != 0 {
+        op.last_notified = Some(result);
+        let to = if op.options.contains(CallOptions::ORIGINATOR_ONLY) {
             let client = self.clients.by_id(&op.client);
             client
                 .filter(|client| client.name.is_some())
@@ -91,24 +94,24 @@ impl Executor {
             self.named_clients()
         };
         let text = notification(op, deleted, exec_ms, queue_ms);
-        let Err(why) = self.tell(&to, &text) else { return };
-        // Better a result without what the agent said than none.
+        let Err(why) = self.send_notification(&to, &text) else { return };
+        // The message is too large. A result with truncated output is better than no result.
         let full = op.outcome.output.take();
-        op.outcome.output = full.as_deref().map(shortened);
+        op.outcome.output = full.as_deref().map(truncate_output);
         let text = notification(op, deleted, exec_ms, queue_ms);
-        let said = match self.tell(&to, &text) {
+        let consequence = match self.send_notification(&to, &text) {
             Ok(()) => "its output was truncated",
             Err(_) => "no client was notified",
         };
         let text = format!(
-            "The {} result for {} is too large to send, so {said} ({why})",
+            "The {} result for {} is too large to send, so {consequence} ({why})",
             op.action, op.rsc
         );
         self.log(Level::Warning, text);
         op.outcome.output = full;
     }
 
-    fn log_ended(&mut self, op: &Op, exec_ms: i64, queue_ms: i64) {
+    fn log_result(&mut self, op: &Op, exec_ms: i64, queue_ms: i64) {
         let is_monitor = op.action.eq_ignore_case(&Task::Monitor);
         let level = if is_monitor { Level::Debug } else { Level::Info };
         let mut text = format!("{} {} (call {}", op.rsc, op.action, op.call);
@@ -132,43 +135,42 @@ impl Executor {
     }
 }
 
-/// For how long it ran and waited before, in milliseconds; 0 where that is not
-/// told.
-fn times(now: Now, op: &Op) -> (i64, i64) {
+/// The execution time and the queue time in milliseconds. Both are 0 for a run that was not timed.
+fn exec_and_queue_ms(now: Now, op: &Op) -> (i64, i64) {
     let ms = |span: std::time::Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
-    let Some(begun) = op.begun else { return (0, 0) };
-    (ms(now.mono.since(begun)), op.queued.map_or(0, |queued| ms(begun.since(queued))))
+    let Some(started_at) = op.started_at else { return (0, 0) };
+    (ms(now.mono.since(started_at)), op.queued_at.map_or(0, |queued| ms(started_at.since(queued))))
 }
 
-fn notification(op: &Op, deleted: bool, exec_ms: i64, queue_ms: i64) -> Text {
-    let mut text = Text::new("lrmd_notify");
-    text.set("lrmd_origin", "execd");
-    text.number("lrmd_timeout", op.timeout_ms);
-    text.number("lrmd_rsc_interval", op.interval_ms);
-    text.number("lrmd_rsc_start_delay", op.start_delay_ms);
-    text.number("lrmd_exec_rc", op.outcome.exit);
-    text.number("lrmd_exec_op_status", op.outcome.status.number());
-    text.number("lrmd_callid", op.call);
-    text.number("lrmd_rsc_deleted", i32::from(deleted));
-    text.number("lrmd_run_time", op.begun_wall_s);
-    text.number("lrmd_rcchange_time", op.changed_wall_s);
-    // Clients hold them in 32 bits.
-    let most = i64::from(i32::MAX);
-    text.number("lrmd_exec_time", exec_ms.min(most));
-    text.number("lrmd_queue_time", queue_ms.min(most));
-    text.set("lrmd_op", "lrmd_rsc_exec");
-    text.set("lrmd_rsc_id", &op.rsc);
-    text.set("lrmd_rsc_action", op.action.as_str());
-    text.set_some("lrmd_rsc_userdata_str", op.user_data.as_deref());
-    text.set_some("lrmd_rsc_exit_reason", op.outcome.reason.as_deref());
-    text.set_some("lrmd_rsc_output", op.outcome.output.as_deref());
-    let root = text.root();
-    text.parameters(root, &op.parameters);
-    text
+fn notification(op: &Op, deleted: bool, exec_ms: i64, queue_ms: i64) -> XmlBuilder {
+    let mut xml = XmlBuilder::new("lrmd_notify");
+    xml.set("lrmd_origin", "execd");
+    xml.set_number("lrmd_timeout", op.timeout_ms);
+    xml.set_number("lrmd_rsc_interval", op.interval_ms);
+    xml.set_number("lrmd_rsc_start_delay", op.start_delay_ms);
+    xml.set_number("lrmd_exec_rc", op.outcome.exit);
+    xml.set_number("lrmd_exec_op_status", op.outcome.status.number());
+    xml.set_number("lrmd_callid", op.call);
+    xml.set_number("lrmd_rsc_deleted", i32::from(deleted));
+    xml.set_number("lrmd_run_time", op.started_wall_s);
+    xml.set_number("lrmd_rcchange_time", op.changed_wall_s);
+    // Clients store the times in 32 bits.
+    let max_ms = i64::from(i32::MAX);
+    xml.set_number("lrmd_exec_time", exec_ms.min(max_ms));
+    xml.set_number("lrmd_queue_time", queue_ms.min(max_ms));
+    xml.set("lrmd_op", "lrmd_rsc_exec");
+    xml.set("lrmd_rsc_id", &op.rsc);
+    xml.set("lrmd_rsc_action", op.action.as_str());
+    xml.set_opt("lrmd_rsc_userdata_str", op.user_data.as_deref());
+    xml.set_opt("lrmd_rsc_exit_reason", op.outcome.reason.as_deref());
+    xml.set_opt("lrmd_rsc_output", op.outcome.output.as_deref());
+    let root = xml.root();
+    xml.add_parameters(root, &op.parameters);
+    xml
 }
 
-fn shortened(text: &str) -> String {
-    let mut end = text.len().min(OUTPUT_SHORT);
+fn truncate_output(text: &str) -> String {
+    let mut end = text.len().min(TRUNCATED_OUTPUT_BYTES);
     while !text.is_char_boundary(end) {
         end -= 1;
     }

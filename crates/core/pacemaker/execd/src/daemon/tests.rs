@@ -1,9 +1,9 @@
-//! The core, asked and answered without a machine.
+//! Tests of the executor core, with scripted clients and agents.
 
+mod actions;
 mod alerts;
 mod claims;
 mod fencing;
-mod actions;
 mod units;
 
 use agents::standard::Places;
@@ -17,15 +17,15 @@ use sansio::{Core, Mono, NoJob, Now, Wall};
 use super::{Config, Executor};
 
 const ROOT: Conn = Conn(1 << 32);
-const LOW: Conn = Conn((1 << 32) + 1);
+const UNPRIVILEGED: Conn = Conn((1 << 32) + 1);
 
-/// An executor with two clients: root and somebody of the cluster's group.
+/// An executor with two clients: root, and an unprivileged member of the cluster group.
 struct Bench {
     executor: Executor,
     codec: Codec,
     now: Now,
     number: i32,
-    /// What it wanted and the bench has not looked at.
+    /// The outputs that the test has not consumed yet.
     outputs: Vec<Output<NoJob>>,
 }
 
@@ -58,7 +58,7 @@ impl Bench {
         let mut bench = Self { executor, codec, now, number: 0, outputs: Vec::new() };
         bench.drain();
         start(&mut bench);
-        for (conn, uid) in [(ROOT, 0), (LOW, 1000)] {
+        for (conn, uid) in [(ROOT, 0), (UNPRIVILEGED, 1000)] {
             let peer = Credentials { pid: 7, uid, gid: 189 };
             bench.input(Input::Accepted { conn, service: "lrmd".into(), peer });
         }
@@ -79,8 +79,8 @@ impl Bench {
         self.drain();
     }
 
-    /// Lets time pass, and what is due happen.
-    fn pass(&mut self, ms: u64) {
+    /// Advances the clock, and fires the timers that become due.
+    fn advance(&mut self, ms: u64) {
         let end = Mono(self.now.mono.0 + ms * 1_000_000);
         while let Some(due) = self.executor.poll_timeout().filter(|due| *due <= end) {
             self.now.mono = due.max(self.now.mono);
@@ -90,12 +90,12 @@ impl Bench {
         self.now.mono = end;
     }
 
-    /// A request as root; the code of the reply.
-    fn ask(&mut self, text: &str) -> i32 {
-        self.ask_as(ROOT, text)
+    /// Sends a request as root, and returns the reply's code.
+    fn request(&mut self, text: &str) -> i32 {
+        self.request_as(ROOT, text)
     }
 
-    fn ask_as(&mut self, conn: Conn, text: &str) -> i32 {
+    fn request_as(&mut self, conn: Conn, text: &str) -> i32 {
         self.number += 1;
         let frame = self.codec.request(self.number, Flags::CLIENT_RESPONSE, text.as_bytes());
         self.input(Input::Frame { conn, frame: frame.expect("short") });
@@ -119,23 +119,23 @@ impl Bench {
              lrmd_class='{class}' lrmd_provider='heartbeat' lrmd_type='{agent}'/></lrmd_calldata>\
              </lrmd_command>"
         );
-        self.ask(&text)
+        self.request(&text)
     }
 
     fn exec(&mut self, id: &str, action: &str, interval_ms: u32) -> i32 {
         let text = exec(id, action, interval_ms);
-        self.ask(&text)
+        self.request(&text)
     }
 
     fn cancel(&mut self, id: &str, action: &str, interval_ms: u32) -> i32 {
-        self.ask(&exec(id, action, interval_ms).replace("lrmd_rsc_exec", "lrmd_rsc_cancel"))
+        self.request(&exec(id, action, interval_ms).replace("lrmd_rsc_exec", "lrmd_rsc_cancel"))
     }
 
     fn unregister(&mut self, id: &str) -> i32 {
-        self.ask(&exec(id, "", 0).replace("lrmd_rsc_exec", "lrmd_rsc_unregister"))
+        self.request(&exec(id, "", 0).replace("lrmd_rsc_exec", "lrmd_rsc_unregister"))
     }
 
-    /// What it wants started since the last look.
+    /// Takes the agents that were started since the last call.
     fn spawned(&mut self) -> Vec<Spawn> {
         let mut all = Vec::new();
         self.outputs.retain(|output| match output {
@@ -160,19 +160,20 @@ impl Bench {
         all
     }
 
-    fn ends(&mut self, child: Child, code: i32) {
+    fn exit_agent(&mut self, child: Child, code: i32) {
         let event = ChildEvent::Exited { code, said: Said::default() };
         self.input(Input::Child { child, event });
     }
 
-    /// Ends of actions that root was told of since the last look:
-    /// `action call exit/status deleted`.
-    fn told(&mut self) -> Vec<String> {
+    /// Takes the results that root has received since the last call, each as `action call
+    /// exit/status deleted`.
+    fn results(&mut self) -> Vec<String> {
         let mut all = Vec::new();
         for output in std::mem::take(&mut self.outputs) {
             let Output::Frame { conn: ROOT, frame } = &output else {
-                let is_for_low = matches!(output, Output::Frame { conn: LOW, .. });
-                if !is_for_low {
+                let is_for_unprivileged =
+                    matches!(output, Output::Frame { conn: UNPRIVILEGED, .. });
+                if !is_for_unprivileged {
                     self.outputs.push(output);
                 }
                 continue;

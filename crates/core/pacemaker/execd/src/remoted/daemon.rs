@@ -169,8 +169,8 @@ impl Core for Remoted {
                 self.open_session(conn, &service, peer);
             }
             accepted @ Input::Accepted { .. } => {
-                // A controller takes the notification of a new client for a takeover and
-                // disconnects, so it is not told about local clients.
+                // A controller treats the notification of a new client as a takeover and
+                // disconnects, so it is not notified of local clients.
                 self.executor.handle(now, accepted);
                 self.drain_executor_except(|_| true);
             }

@@ -26,7 +26,7 @@ pub use daemon::Remoted;
 pub const DEFAULT_PORT: u16 = 3121;
 
 /// The only listening socket.
-pub const LISTENER: ListenerId = ListenerId(1);
+pub(crate) const LISTENER: ListenerId = ListenerId(1);
 
 /// The IPC services that are relayed to the cluster, each with the name that the controller is
 /// asked for. The executor's own service, [`pcmk_proto::executor::SERVICE`], is served locally.
@@ -43,11 +43,13 @@ pub const PROXIED_SERVICES: [(&str, &str); 6] = [
 /// even root is not admitted, the driver refuses every client of the proxied services.
 pub const PROXY_GATE: Who = Who::User(0);
 
-/// The service that only sbd may connect to. Its refusal tells tools that they run on a remote node.
+/// The service that only sbd may connect to. Tools conclude from its refusal that they run on a
+/// remote node.
 pub const SBD_SERVICE: &str = "pacemakerd";
 
 /// The mutants of the specification.
-pub const MUTANTS: &[&str] = &[
+#[cfg(all(test, debug_assertions))]
+const MUTANTS: &[&str] = &[
     "RMD-1/remove",
     "RMD-1/weaken",
     "RMD-2/remove",

@@ -3,11 +3,11 @@
 use cib::{CallOptions, Operation};
 use ha_xml::{Document, EditError, Form, NodeRef};
 
-use crate::xml::{Attribute, Text};
+use crate::xml::{Attribute, XmlBuilder};
 
 const COMMAND: &str = "cib_command";
 
-/// An [`Operation`], or its name as a user gave it. The CIB manager refuses unknown names.
+/// An [`Operation`], or its name as a user typed it. The CIB manager refuses unknown names.
 pub trait OperationName<'a> {
     /// The value of `cib_op`.
     fn wire_name(self) -> &'a str;
@@ -96,7 +96,8 @@ impl<'a, D: CallData> Call<'a, D> {
 
     /// The XML that a daemon sends. Characters that XML cannot hold are dropped.
     pub fn to_xml(self, token: &str, call_id: i32) -> String {
-        let header = self.with_header(token, call_id, |header| Text::with(COMMAND, header));
+        let header =
+            self.with_header(token, call_id, |header| XmlBuilder::with_attrs(COMMAND, header));
         self.append_data(header.to_xml())
     }
 
@@ -109,8 +110,8 @@ impl<'a, D: CallData> Call<'a, D> {
         let root = message.root().id();
         message.set_attr(root, "__name__", COMMAND)?;
         self.with_header(token, call_id, |header| {
-            let mut given = header.iter().filter_map(|(name, value)| Some((*name, (*value)?)));
-            given.try_for_each(|(name, value)| message.set_attr(root, name, value).map(drop))
+            let mut present = header.iter().filter_map(|(name, value)| Some((*name, (*value)?)));
+            present.try_for_each(|(name, value)| message.set_attr(root, name, value).map(drop))
         })?;
         Ok(self.append_data(message.to_text(Form::UNFORMATTED)))
     }
@@ -155,10 +156,10 @@ impl<'a> Call<'a> {
 
 /// The data of a commit that executes all of `calls` or none of them.
 pub fn transaction(calls: &[Call<'_>]) -> Document {
-    let mut all = Text::new("cib_transaction");
+    let mut all = XmlBuilder::new("cib_transaction");
     for call in calls {
         let options = call.options.with(CallOptions::TRANSACTION).0.to_string();
-        let command = all.add(all.root(), COMMAND);
+        let command = all.add_element(all.root(), COMMAND);
         let header = [
             ("cib_op", Some(call.operation)),
             ("cib_callopt", Some(&options)),
@@ -166,8 +167,8 @@ pub fn transaction(calls: &[Call<'_>]) -> Document {
         ];
         all.set_all(command, &header);
         if let Some(data) = call.data {
-            let wrapper = all.add(command, "cib_calldata");
-            all.copy(wrapper, data);
+            let wrapper = all.add_element(command, "cib_calldata");
+            all.append_copy(wrapper, data);
         }
     }
     all.into_document()
@@ -183,12 +184,12 @@ pub fn registration(client_name: &str) -> String {
         ("cib_clientname", Some(client_name)),
         ("cib_callopt", Some(&options)),
     ];
-    Text::with(COMMAND, &attributes).to_xml()
+    XmlBuilder::with_attrs(COMMAND, &attributes).to_xml()
 }
 
 /// Turns a kind of notification on or off, such as [`super::DIFF_NOTIFY`].
-pub fn subscription(kind: &str, is_wanted: bool) -> String {
-    subscription_with(kind, is_wanted, None)
+pub fn subscription(kind: &str, is_enabled: bool) -> String {
+    subscription_with(kind, is_enabled, None)
 }
 
 /// Turns a kind of notification on, except for the controllers' changes of resource history.
@@ -197,14 +198,14 @@ pub fn subscription_without_history(kind: &str) -> String {
     subscription_with(kind, true, Some("history"))
 }
 
-fn subscription_with(kind: &str, is_wanted: bool, omitted: Option<&str>) -> String {
+fn subscription_with(kind: &str, is_enabled: bool, omitted: Option<&str>) -> String {
     let attributes = [
         ("cib_op", Some("cib_notify")),
         ("cib_notify_type", Some(kind)),
-        ("cib_notify_activate", Some(if is_wanted { "1" } else { "0" })),
+        ("cib_notify_activate", Some(if is_enabled { "1" } else { "0" })),
         ("systole_omit", omitted),
     ];
-    Text::with("cib-callback", &attributes).to_xml()
+    XmlBuilder::with_attrs("cib-callback", &attributes).to_xml()
 }
 
 #[cfg(test)]

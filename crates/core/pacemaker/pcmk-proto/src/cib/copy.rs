@@ -1,18 +1,17 @@
 //! A daemon's own copy of the CIB, with an empty status section.
 //!
-//! Owned by the daemon's core, which hands it what comes in ([`CibCopy::take`]) and
-//! drains what it wants done ([`CibCopy::poll_output`]). Over a [`Session`]
-//! it fetches the whole document and applies each patch that it is told of; one that
-//! does not fit makes it fetch the whole again.
+//! The daemon's core passes its inputs to [`CibCopy::try_handle`] and drains
+//! [`CibCopy::poll_output`]. The copy queries the whole CIB over a [`Session`] and then applies the
+//! patchset of each diff notification. If a patchset does not apply, it queries the CIB again.
 //!
 //! ```text
-//!   the session is ready ─▶ query ─▶ patches …
-//!                             ▲         │ does not fit
-//!                             └─────────┘
+//!   session ready ─▶ query ─▶ apply patchsets …
+//!                      ▲         │ one does not apply
+//!                      └─────────┘
 //! ```
 //!
-//! The CIB manager may go away and come back: the last copy stays meanwhile, and
-//! [`Event::Outdated`] says so.
+//! While the CIB manager is unreachable, the last copy remains available, and [`Event::Outdated`]
+//! marks it as possibly stale.
 //!
 //! Source: how `lib/cib` of Pacemaker 2.1.9 keeps the copies of its daemons.
 
@@ -32,15 +31,16 @@ use sansio::{Mono, Now};
 use super::session::{self, Call, Session};
 use super::{DIFF_NOTIFY, Incoming};
 
-/// So many tries to connect are made in silence: the CIB manager may be starting, too.
-const PATIENCE: u32 = 5;
+/// A warning is logged only after each run of this many failed connection attempts, because the CIB
+/// manager may still be starting.
+const ATTEMPTS_PER_WARNING: u32 = 5;
 /// The wait before a failed query is repeated.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
-/// What happens.
+/// A change in the state of the copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// There is a copy, or another one.
+    /// The copy was retrieved or patched.
     Changed {
         /// Whether anything below `<configuration>` may have changed.
         configuration: bool,
@@ -50,73 +50,74 @@ pub enum Event {
     Outdated,
 }
 
-/// An output in the owner's hands.
+/// An output, sorted by its recipient.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Routed<J> {
-    /// To be handed on as it is.
+    /// For the driver.
     Output(edge::Output<J>),
-    /// To be handled.
+    /// For the daemon's core.
     Event(Event),
 }
 
-/// The copy. See the module's header.
+/// A copy of the CIB's configuration that follows the local CIB manager.
 #[derive(Clone, Debug)]
 pub struct CibCopy {
     session: Session,
     document: Option<Document>,
-    /// The call that fetches the whole: patches are of no use until it is there.
-    fetching: Option<i32>,
-    /// Set while the last query has failed. Patches are of no use then either.
+    /// The call ID of the pending query. Patchsets are ignored until its reply arrives.
+    pending_query: Option<i32>,
+    /// When a failed query is repeated. Patchsets are ignored until then, too.
     retry_at: Option<Mono>,
-    out: VecDeque<Said>,
+    out: VecDeque<OwnOutput>,
 }
 
-/// What the copy itself says.
+/// An output of the copy itself, as opposed to one of its session.
 #[derive(Clone, Debug)]
-enum Said {
+enum OwnOutput {
     Log(Level, String),
     Event(Event),
 }
 
 impl CibCopy {
-    /// Nothing is said until [`CibCopy::start`]. `name` is the client's; it uses
-    /// [`session::CONNS`] numbers of connections from `first_conn` on.
+    /// Creates an empty copy, which connects at [`CibCopy::start`]. `name` is the client name. The
+    /// copy reserves [`session::CONN_ID_COUNT`] connection IDs, starting at `first_conn`.
     pub fn new(codec: Codec, name: &'static str, first_conn: u64) -> Self {
         Self {
             session: Session::new(codec, name, &[DIFF_NOTIFY], first_conn),
             document: None,
-            fetching: None,
+            pending_query: None,
             retry_at: None,
             out: VecDeque::new(),
         }
     }
 
-    /// Begins the conversation.
+    /// Connects to the CIB manager.
     pub fn start(&mut self) {
         self.session.start();
     }
 
-    /// The CIB as it is known; nothing before the first [`Event::Changed`].
+    /// The copy, or `None` before the first [`Event::Changed`].
     pub fn document(&self) -> Option<&Document> {
         self.document.as_ref()
     }
 
-    /// Whether a connection is one of ours.
+    /// Whether the connection ID is in the reserved range.
     pub fn owns(&self, conn: Conn) -> bool {
         self.session.owns(conn)
     }
 
-    /// Handles an input if it concerns one of our connections, else gives it back.
+    /// Handles an input that concerns the connection to the CIB manager, and returns any other.
+    #[deprecated = "later:take=try_handle"]
     pub fn take<R>(&mut self, now: Now, input: edge::Input<R>) -> Option<edge::Input<R>> {
         self.session.take(now, input)
     }
 
-    /// When [`CibCopy::handle_timeout`] wants to be called.
+    /// When [`CibCopy::handle_timeout`] must be called next.
     pub fn poll_timeout(&self) -> Option<Mono> {
         self.session.poll_timeout().into_iter().chain(self.retry_at).min()
     }
 
-    /// Tries to connect or query again, if it is time to.
+    /// Retries the connection or the query if that is due.
     pub fn handle_timeout(&mut self, now: Now) {
         self.session.handle_timeout(now);
         if self.retry_at.is_some_and(|at| at <= now.mono) {
@@ -124,41 +125,41 @@ impl CibCopy {
         }
     }
 
-    /// The next thing to do, or to know.
+    /// Returns the next output. This also processes the session's queued events.
     pub fn poll_output<J>(&mut self, now: Now) -> Option<Routed<J>> {
         loop {
-            if let Some(said) = self.out.pop_front() {
-                return Some(match said {
-                    Said::Log(level, text) => {
+            if let Some(own) = self.out.pop_front() {
+                return Some(match own {
+                    OwnOutput::Log(level, text) => {
                         Routed::Output(edge::Output::Log { part: "cib", level, text })
                     }
-                    Said::Event(event) => Routed::Event(event),
+                    OwnOutput::Event(event) => Routed::Event(event),
                 });
             }
             match self.session.poll_output()?.route() {
                 session::Routed::Output(output) => return Some(Routed::Output(output)),
-                session::Routed::Event(event) => self.event(now, event),
+                session::Routed::Event(event) => self.on_session_event(now, event),
             }
         }
     }
 
-    fn event(&mut self, now: Now, event: session::Event) {
+    fn on_session_event(&mut self, now: Now, event: session::Event) {
         match event {
             session::Event::Ready => self.fetch(now),
-            session::Event::Notice(notice) => self.notified(now, notice.root()),
-            session::Event::Answer { call, rc, message } if self.fetching == Some(call) => {
-                self.fetching = None;
-                self.fetched(now, rc, message.as_ref().map(Document::root));
+            session::Event::Notice(notification) => self.on_notification(now, notification.root()),
+            session::Event::Answer { call, rc, message } if self.pending_query == Some(call) => {
+                self.pending_query = None;
+                self.on_query_reply(now, rc, message.as_ref().map(Document::root));
             }
             session::Event::Answer { .. } => {}
             session::Event::Lost { why } => {
-                (self.fetching, self.retry_at) = (None, None);
+                (self.pending_query, self.retry_at) = (None, None);
                 let text = format!("Lost connection to the CIB manager ({why}), reconnecting");
                 self.log(Level::Error, text);
-                self.out.push_back(Said::Event(Event::Outdated));
+                self.out.push_back(OwnOutput::Event(Event::Outdated));
             }
             session::Event::Unreachable { attempts, why } => {
-                if attempts.is_multiple_of(PATIENCE) {
+                if attempts.is_multiple_of(ATTEMPTS_PER_WARNING) {
                     let text = format!("Could not connect to the CIB manager (will retry): {why}");
                     self.log(Level::Warning, text);
                 }
@@ -167,29 +168,29 @@ impl CibCopy {
     }
 
     fn log(&mut self, level: Level, text: String) {
-        self.out.push_back(Said::Log(level, text));
+        self.out.push_back(OwnOutput::Log(level, text));
     }
 
-    fn changed(&mut self, configuration: bool) {
-        self.out.push_back(Said::Event(Event::Changed { configuration }));
+    fn report_change(&mut self, configuration: bool) {
+        self.out.push_back(OwnOutput::Event(Event::Changed { configuration }));
     }
 
     fn fetch(&mut self, now: Now) {
         self.retry_at = None;
         if self.document.is_some() {
-            self.out.push_back(Said::Event(Event::Outdated));
+            self.out.push_back(OwnOutput::Event(Event::Outdated));
         }
-        if self.fetching.is_none() {
-            self.fetching = self.session.call(now, Call::local(Operation::Query));
+        if self.pending_query.is_none() {
+            self.pending_query = self.session.call(now, Call::local(Operation::Query));
         }
     }
 
-    fn fetched(&mut self, now: Now, rc: i32, answer: Option<NodeRef<'_>>) {
-        let data = answer.and_then(|root| Incoming(root).output());
+    fn on_query_reply(&mut self, now: Now, rc: i32, reply: Option<NodeRef<'_>>) {
+        let data = reply.and_then(|root| Incoming(root).output());
         match data.filter(|data| rc == 0 && data.is("cib")) {
             Some(cib) => {
                 self.document = without_status(cib).ok();
-                self.changed(true);
+                self.report_change(true);
             }
             None => {
                 let text = format!("Could not retrieve the CIB (will retry) | rc={rc}");
@@ -199,15 +200,18 @@ impl CibCopy {
         }
     }
 
-    /// A change that failed changes nothing; one that does not fit makes the copy useless.
-    fn notified(&mut self, now: Now, root: NodeRef<'_>) {
+    /// Applies a diff notification, or queries the CIB again if that is not possible.
+    fn on_notification(&mut self, now: Now, root: NodeRef<'_>) {
+        debug_assert!(self.pending_query.is_none() || self.retry_at.is_none());
         let notification = Incoming(root);
-        if notification.reports_failure() || self.fetching.is_some() || self.retry_at.is_some() {
+        if notification.reports_failure() || self.pending_query.is_some() || self.retry_at.is_some()
+        {
             return;
         }
         let (Some(patch), Some(document)) = (notification.patchset(), &mut self.document) else {
             return self.fetch(now);
         };
+        // A patchset that changes the status cannot be applied, because the copy has none.
         if paths(patch).any(|path| path.starts_with("/cib/status")) {
             if touches_configuration(patch) {
                 self.fetch(now);
@@ -221,7 +225,7 @@ impl CibCopy {
         }
         let check = Check { version: true, digest: None };
         match patchset::apply(document, patch, check) {
-            Ok(()) => self.changed(touches_configuration(patch)),
+            Ok(()) => self.report_change(touches_configuration(patch)),
             Err(PatchError::TooOld { .. }) => {}
             Err(why) => {
                 let text =
@@ -252,7 +256,7 @@ fn paths(patch: NodeRef<'_>) -> impl Iterator<Item = &str> {
     patch.elements().filter_map(|change| change.attr("path"))
 }
 
-/// Whether a patchset may change the configuration: of format 2 its paths say so.
+/// Whether a patchset may change the configuration. Only format 2 has paths that can rule it out.
 fn touches_configuration(patch: NodeRef<'_>) -> bool {
     if patch.attr("format") != Some("2") {
         return true;
@@ -260,7 +264,7 @@ fn touches_configuration(patch: NodeRef<'_>) -> bool {
     patch.elements().filter(|change| change.is("change")).any(|change| {
         let path = change.attr("path").unwrap_or_default();
         let is_status = path.starts_with("/cib/status");
-        let is_head = path == "/cib" && change.attr("operation") == Some("modify");
-        !is_status && !is_head
+        let is_root_attrs = path == "/cib" && change.attr("operation") == Some("modify");
+        !is_status && !is_root_attrs
     })
 }

@@ -82,33 +82,35 @@ impl<'a> Incoming<'a> {
     }
 }
 
-/// What a call gave.
+/// The result of a call: a return code, and possibly an XML element.
 #[derive(Clone, Debug)]
 pub struct Reply {
-    /// 0, or why it was refused.
+    /// 0 on success, or a negative legacy return code.
     pub code: LegacyCode,
     message: Option<Document>,
     output: Option<NodeId>,
 }
 
 impl Reply {
-    /// Nothing but a code.
+    /// A reply without output.
+    #[deprecated = "later:of=from_code"]
     pub fn of(code: LegacyCode) -> Self {
         Self { code, message: None, output: None }
     }
 
-    /// A code and a document.
+    /// A reply whose output is a whole document.
+    #[deprecated = "later:with=new"]
     pub fn with(code: LegacyCode, output: Option<Document>) -> Self {
         let root = output.as_ref().map(|document| document.root().id());
         Self { code, message: output, output: root }
     }
 
-    /// What came with the code.
+    /// The returned element, such as the result of a query.
     pub fn output(&self) -> Option<NodeRef<'_>> {
         Some(self.message.as_ref()?.node(self.output?))
     }
 
-    /// What came with the code, as a document of its own.
+    /// The returned element as a document of its own.
     pub fn into_output(self) -> Option<Document> {
         let (message, output) = (self.message?, self.output?);
         if message.root().id() == output {
@@ -118,6 +120,7 @@ impl Reply {
     }
 
     /// Reads a message of the CIB manager. Returns `None` if it has no return code.
+    #[deprecated = "later:read=from_message"]
     pub fn read(message: Document) -> Option<Self> {
         let incoming = Incoming(message.root());
         let (code, output) = (incoming.result()?, incoming.output().map(NodeRef::id));

@@ -1,17 +1,17 @@
-//! A daemon's conversation with the CIB manager of its node.
+//! A daemon's session with the local CIB manager, including reconnection and timeouts.
 //!
-//! Owned by the daemon's core, which hands it what comes in ([`Session::take`]) and
-//! drains what it wants done ([`Session::poll_output`]).
+//! The daemon's core passes its inputs to [`Session::try_handle`] and drains
+//! [`Session::poll_output`].
 //!
 //! ```text
-//!   connect ─▶ register ─▶ subscribe ─▶ Event::Ready ─▶ call() … Event::Answer, Event::Notice
-//!      ▲                                                          │
-//!      └───────────── a second later ◀── Event::Lost ◀────────────┘ the connection ended
+//!   connect ─▶ register ─▶ subscribe ─▶ Event::Ready ─▶ call() … Event::Reply, Event::Notification
+//!      ▲                                                    │
+//!      └───────── within a second ◀── Event::Lost ◀─────────┘ the connection has closed
 //! ```
 //!
-//! Calls are performed in their order. What is under way when the connection ends is
-//! answered with ENOTCONN, what nobody answers for two minutes with ETIME: nobody
-//! knows then whether it was done.
+//! The CIB manager executes calls in order. A call fails with ENOTCONN if the connection closes
+//! first, and with ETIME if it has no reply after two minutes. In both cases it is unknown whether
+//! the call was executed.
 //!
 //! Sources: `lib/cib/cib_native.c` and `cib_utils.c` of Pacemaker 2.1.5 and 2.1.9,
 //! and their daemons as observed.
@@ -29,15 +29,16 @@ use sansio::{Mono, Now};
 
 use super::{Incoming, SERVICE_READ_WRITE, registration, subscription_without_history};
 
-/// Connection numbers that one session may use, from its first.
+/// How many connection IDs a session reserves. Each connection attempt uses the next one.
+#[deprecated = "later:CONNS=CONN_ID_COUNT"]
 pub const CONNS: u64 = 1 << 30;
 
-/// Between tries to connect, at most.
-const RETRY: Duration = Duration::from_secs(1);
-/// Before the second try.
-const SOON: Duration = Duration::from_millis(50);
-/// After it a call is given up.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// The longest delay between connection attempts.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The delay after the first failed attempt. It doubles with each further one.
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(50);
+/// How long a call waits for its reply.
+const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 const ETIME: i32 = -62;
 const EPROTO: i32 = -71;
@@ -47,83 +48,60 @@ const ENOTCONN: i32 = -107;
 /// A call whose data is already serialized.
 pub type Call<'a> = super::Call<'a, &'a str>;
 
-/// What happens.
+/// What a session reports to the daemon's core.
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// Calls are possible, for the first time or again.
+    /// The session has connected or reconnected, and accepts calls.
     Ready,
-    /// A call has ended.
+    /// A call has completed or failed.
+    #[deprecated = "later:Answer=Reply"]
     Answer {
-        /// Its number.
+        /// The ID that [`Session::call`] returned.
         call: i32,
-        /// `cib_rc`: 0, or negative.
+        /// `cib_rc`: 0, or a negative legacy return code.
         rc: i32,
-        /// The message; what was asked for stands in its `cib_calldata`.
+        /// The reply, with any output in `cib_calldata`. `None` if the call failed locally.
         message: Option<Document>,
     },
-    /// One of the notifications that the session is for: `subt` of the root is its
-    /// kind.
+    /// A notification that the session has subscribed to. The root's `subt` names its kind.
+    #[deprecated = "later:Notice=Notification"]
     Notice(Document),
-    /// The connection has ended; the session connects again.
-    Lost {
-        /// Why.
-        why: String,
-    },
-    /// The CIB manager could not be reached; the session tries again.
+    /// The connection of a ready session has closed. The session reconnects by itself.
+    Lost { why: String },
+    /// A connection attempt has failed. The session retries by itself.
     Unreachable {
-        /// How often in a row.
+        /// The number of consecutive failed attempts.
         attempts: u32,
-        /// Why.
         why: String,
     },
 }
 
-/// What it wants done.
+/// An output of a session. [`Output::route`] converts it for the driver.
 #[derive(Clone, Debug)]
 pub enum Output {
-    /// Connect to a local service.
-    Connect {
-        /// The connection's number.
-        conn: Conn,
-        /// The service's name.
-        service: &'static str,
-    },
+    /// Connect to a local IPC service.
+    Connect { conn: Conn, service: &'static str },
     /// Send a request.
-    Frame {
-        /// On this connection.
-        conn: Conn,
-        /// The request.
-        frame: Frame,
-    },
-    /// End a connection.
-    Close {
-        /// The connection.
-        conn: Conn,
-        /// Why.
-        why: String,
-    },
-    /// Say something to the administrator.
-    Log {
-        /// How important it is.
-        level: Level,
-        /// What.
-        text: String,
-    },
-    /// Something that the owner must know.
+    Frame { conn: Conn, frame: Frame },
+    /// Close a connection.
+    Close { conn: Conn, why: String },
+    /// Write a line to the log.
+    Log { level: Level, text: String },
+    /// An event for the daemon's core.
     Event(Event),
 }
 
-/// An output in the owner's hands.
+/// An output, sorted by its recipient.
 #[derive(Clone, Debug)]
 pub enum Routed<J> {
-    /// To be handed on as it is.
+    /// For the driver.
     Output(edge::Output<J>),
-    /// To be handled.
+    /// For the daemon's core.
     Event(Event),
 }
 
 impl Output {
-    /// Sorts what the driver does from what the owner must know.
+    /// Separates the driver's outputs from the events for the daemon's core.
     pub fn route<J>(self) -> Routed<J> {
         Routed::Output(match self {
             Self::Connect { conn, service } => {
@@ -137,82 +115,87 @@ impl Output {
     }
 }
 
-/// How far the conversation is.
+/// The progress of the connection and its handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Off,
     Connecting,
-    /// Waits for the response to its registration.
+    /// Waiting for the response to the registration.
     Registering,
-    /// Waits for the response to the subscription to the notification of this index.
+    /// Waiting for the response to the subscription with this index.
     Subscribing(usize),
     Ready,
 }
 
-/// The conversation. See the module's header.
+/// A client of the CIB manager that reconnects by itself and matches replies to calls.
 #[derive(Clone, Debug)]
 pub struct Session {
     codec: Codec,
     name: &'static str,
-    notices: &'static [&'static str],
+    subscriptions: &'static [&'static str],
     first_conn: u64,
-    conns: u64,
+    /// How many connection IDs have been used.
+    conns_used: u64,
     state: State,
+    /// Consecutive failed connection attempts.
     attempts: u32,
     retry_at: Option<Mono>,
-    frames: i32,
-    calls: i32,
+    last_frame_id: i32,
+    last_call_id: i32,
     token: String,
-    /// Calls under way, and when they are given up.
-    asked: BTreeMap<i32, Mono>,
+    /// The deadline of each pending call, by call ID.
+    pending_calls: BTreeMap<i32, Mono>,
     out: VecDeque<Output>,
 }
 
 impl Session {
-    /// Nothing is said until [`Session::start`]. `name` is the client's, `notices` the
-    /// notifications that it wants, such as `cib_diff_notify`; it uses [`CONNS`]
-    /// numbers of connections from `first_conn` on. Changes of resource history may not be notified.
+    /// Creates a session, which connects at [`Session::start`] with the client name `name`. It
+    /// reserves [`CONN_ID_COUNT`] connection IDs, starting at `first_conn`.
+    ///
+    /// `subscriptions` lists kinds of notification, such as `cib_diff_notify`. The CIB manager may
+    /// omit the notifications about changes of resource history.
     pub fn new(
         codec: Codec,
         name: &'static str,
-        notices: &'static [&'static str],
+        subscriptions: &'static [&'static str],
         first_conn: u64,
     ) -> Self {
         Self {
             codec,
             name,
-            notices,
+            subscriptions,
             first_conn,
-            conns: 0,
+            conns_used: 0,
             state: State::Off,
             attempts: 0,
             retry_at: None,
-            frames: 0,
-            calls: 0,
+            last_frame_id: 0,
+            last_call_id: 0,
             token: String::new(),
-            asked: BTreeMap::new(),
+            pending_calls: BTreeMap::new(),
             out: VecDeque::new(),
         }
     }
 
-    /// Begins the conversation.
+    /// Connects to the CIB manager.
     pub fn start(&mut self) {
-        self.conns += 1;
+        self.conns_used += 1;
         self.state = State::Connecting;
         self.out.push_back(Output::Connect { conn: self.conn(), service: SERVICE_READ_WRITE });
     }
 
-    /// Whether calls are possible.
+    /// Whether the session accepts calls.
     pub fn is_ready(&self) -> bool {
         self.state == State::Ready
     }
 
-    /// Whether a connection is one of ours.
+    /// Whether the connection ID is in the reserved range.
     pub fn owns(&self, conn: Conn) -> bool {
         (self.first_conn..self.first_conn + CONNS).contains(&conn.0)
     }
 
-    /// Handles an input if it concerns one of our connections, else gives it back.
+    /// Handles an input that concerns one of the session's connections, and returns any other.
+    #[deprecated = "later:take=try_handle"]
     pub fn take<R>(&mut self, now: Now, input: edge::Input<R>) -> Option<edge::Input<R>> {
         let conn = match &input {
             edge::Input::Connected { conn, .. }
@@ -228,62 +211,63 @@ impl Session {
         if conn == self.conn() && self.state != State::Off {
             match input {
                 edge::Input::Connected { .. } => self.register(now),
-                edge::Input::Frame { frame, .. } => self.frame(now, &frame),
-                edge::Input::Closed { why, .. } => self.closed(now, why),
-                // The driver's queue has room for what a daemon asks.
+                edge::Input::Frame { frame, .. } => self.on_frame(now, &frame),
+                edge::Input::Closed { why, .. } => self.on_closed(now, why),
+                // Flow control is ignored, because the driver's queue has room for a daemon's
+                // requests.
                 _ => {}
             }
         }
         None
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
 
-    /// When [`Session::handle_timeout`] wants to be called.
+    /// When [`Session::handle_timeout`] must be called next.
     pub fn poll_timeout(&self) -> Option<Mono> {
-        // Calls are given up in their order: all have the same patience.
-        let first = self.asked.values().next().copied();
+        // All calls have the same timeout, so the oldest one expires first.
+        let first = self.pending_calls.values().next().copied();
         self.retry_at.into_iter().chain(first).min()
     }
 
-    /// Connects again, or gives calls up, if it is time to.
+    /// Reconnects if that is due, and fails the calls that have timed out.
     pub fn handle_timeout(&mut self, now: Now) {
         if self.retry_at.is_some_and(|at| at <= now.mono) {
             self.retry_at = None;
             self.start();
         }
-        while let Some(first) = self.asked.first_entry().filter(|first| *first.get() <= now.mono) {
+        while let Some(first) =
+            self.pending_calls.first_entry().filter(|first| *first.get() <= now.mono)
+        {
             let call = first.remove_entry().0;
             self.event(Event::Answer { call, rc: ETIME, message: None });
         }
     }
 
-    /// Asks for something; returns the call's number. Its end follows as
-    /// [`Event::Answer`], also when it cannot be sent; nothing while the session is
-    /// not ready.
+    /// Sends a call and returns its ID, or `None` if the session is not ready. An [`Event::Reply`]
+    /// follows for every ID, even if the call could not be sent.
     pub fn call(&mut self, now: Now, call: Call<'_>) -> Option<i32> {
         if self.state != State::Ready {
             return None;
         }
-        self.calls = self.calls.checked_add(1).unwrap_or(1);
-        let number = self.calls;
-        let text = call.to_xml(&self.token, number);
+        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
+        let call_id = self.last_call_id;
+        let text = call.to_xml(&self.token, call_id);
         match self.send(&text, Flags::NONE) {
             Ok(()) => {
-                self.asked.insert(number, now.mono + PATIENCE);
+                self.pending_calls.insert(call_id, now.mono + CALL_TIMEOUT);
             }
             Err(why) => {
                 self.log(
                     Level::Error,
                     format!("Could not send a request to the CIB manager: {why}"),
                 );
-                self.event(Event::Answer { call: number, rc: EMSGSIZE, message: None });
+                self.event(Event::Answer { call: call_id, rc: EMSGSIZE, message: None });
             }
         }
-        Some(number)
+        Some(call_id)
     }
 
     fn log(&mut self, level: Level, text: String) {
@@ -295,94 +279,97 @@ impl Session {
     }
 
     fn conn(&self) -> Conn {
-        Conn(self.first_conn + self.conns.saturating_sub(1))
+        Conn(self.first_conn + self.conns_used.saturating_sub(1))
     }
 
     fn send(&mut self, text: &str, flags: Flags) -> Result<(), messaging::ipc::IpcError> {
-        self.frames = self.frames.checked_add(1).unwrap_or(1);
-        let frame = self.codec.request(self.frames, flags, text.as_bytes())?;
+        self.last_frame_id = self.last_frame_id.checked_add(1).unwrap_or(1);
+        let frame = self.codec.request(self.last_frame_id, flags, text.as_bytes())?;
         self.out.push_back(Output::Frame { conn: self.conn(), frame });
         Ok(())
     }
 
-    /// Sends something that is answered by a response.
-    fn ask(&mut self, now: Now, request: &str) {
+    /// Sends a registration or a subscription, and requests an IPC response.
+    fn send_handshake(&mut self, now: Now, request: &str) {
         if let Err(why) = self.send(request, Flags::CLIENT_RESPONSE) {
-            self.give_up(now, &why.to_string());
+            self.disconnect(now, &why.to_string());
         }
     }
 
-    fn give_up(&mut self, now: Now, why: &str) {
+    fn disconnect(&mut self, now: Now, why: &str) {
         self.out.push_back(Output::Close { conn: self.conn(), why: why.to_owned() });
-        // Of a connection that we end ourselves no news comes.
-        self.closed(now, why.to_owned());
+        // The driver does not report the closing of a connection that the core has closed.
+        self.on_closed(now, why.to_owned());
     }
 
     fn register(&mut self, now: Now) {
         self.state = State::Registering;
-        self.ask(now, &registration(self.name));
+        self.send_handshake(now, &registration(self.name));
     }
 
     fn subscribe(&mut self, now: Now, index: usize) {
-        let Some(notice) = self.notices.get(index) else {
+        let Some(kind) = self.subscriptions.get(index) else {
             self.state = State::Ready;
             self.attempts = 0;
             return self.event(Event::Ready);
         };
         self.state = State::Subscribing(index);
-        self.ask(now, &subscription_without_history(notice));
+        self.send_handshake(now, &subscription_without_history(kind));
     }
 
-    fn frame(&mut self, now: Now, frame: &Frame) {
+    fn on_frame(&mut self, now: Now, frame: &Frame) {
         let text = self.codec.read(frame).map_err(|why| why.to_string());
         let message =
             text.and_then(|text| Document::parse(&text.text).map_err(|why| why.to_string()));
         let message = match message {
             Ok(message) => message,
             Err(why) => {
-                // It may have been an answer or a change that the owner must know.
-                return self.give_up(now, &format!("invalid message from the CIB manager: {why}"));
+                // The message may have been a reply or a change, so the session cannot go on as if
+                // it were current.
+                return self
+                    .disconnect(now, &format!("invalid message from the CIB manager: {why}"));
             }
         };
         match (self.state, frame.channel) {
-            (State::Registering, Channel::Response) => self.registered(now, message.root()),
+            (State::Registering, Channel::Response) => {
+                self.on_registration_response(now, message.root());
+            }
             (State::Subscribing(index), Channel::Response) => self.subscribe(now, index + 1),
             (State::Ready, Channel::Event) if Incoming(message.root()).is_notification() => {
                 self.event(Event::Notice(message));
             }
-            (State::Ready, Channel::Event) => self.answered(message),
+            (State::Ready, Channel::Event) => self.on_reply(message),
             _ => {}
         }
     }
 
-    fn registered(&mut self, now: Now, root: NodeRef<'_>) {
+    fn on_registration_response(&mut self, now: Now, root: NodeRef<'_>) {
         match Incoming(root).token() {
             Some(token) => {
                 self.token = token.to_owned();
                 self.subscribe(now, 0);
             }
-            None => self.give_up(now, "the CIB manager rejected the registration"),
+            None => self.disconnect(now, "the CIB manager rejected the registration"),
         }
     }
 
-    fn answered(&mut self, message: Document) {
+    fn on_reply(&mut self, message: Document) {
         let reply = Incoming(message.root());
         let rc = reply.rc().unwrap_or(EPROTO);
         if let Some(call) = reply.call_id()
-            && self.asked.remove(&call).is_some()
+            && self.pending_calls.remove(&call).is_some()
         {
             self.event(Event::Answer { call, rc, message: Some(message) });
         }
     }
 
-    fn closed(&mut self, now: Now, why: String) {
+    fn on_closed(&mut self, now: Now, why: String) {
         let was_ready = self.state == State::Ready;
         self.state = State::Off;
-        // The CIB manager starts at the same time as who asks: at first it is asked
-        // again soon.
-        let pause = SOON * 2_u32.pow(self.attempts.min(8));
-        self.retry_at = Some(now.mono + pause.min(RETRY));
-        for call in std::mem::take(&mut self.asked).into_keys() {
+        // The CIB manager starts at the same time as its clients, so the first retries are quick.
+        let delay = FIRST_RETRY_DELAY * 2_u32.pow(self.attempts.min(8));
+        self.retry_at = Some(now.mono + delay.min(MAX_RETRY_DELAY));
+        for call in std::mem::take(&mut self.pending_calls).into_keys() {
             self.event(Event::Answer { call, rc: ENOTCONN, message: None });
         }
         if was_ready {

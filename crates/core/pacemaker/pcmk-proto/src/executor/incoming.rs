@@ -3,7 +3,7 @@
 use ha_xml::NodeRef;
 use pcmk_types::{ExecStatus, Task};
 
-use super::Data;
+use super::DataElement;
 
 /// A view of the root element of a reply.
 #[derive(Clone, Copy, Debug)]
@@ -55,7 +55,7 @@ pub struct ActionResult {
     pub call_id: i32,
     /// The agent's exit status, as an OCF code.
     pub exit: i32,
-    /// Whether the agent ran to its end.
+    /// The execution status, which is `Done` if the agent exited normally.
     pub status: ExecStatus,
     /// The exit reason.
     pub reason: Option<String>,
@@ -76,24 +76,24 @@ pub struct ActionResult {
 impl ActionResult {
     /// Reads an event. Returns `None` for any other notification.
     pub fn read(event: NodeRef<'_>) -> Option<Self> {
-        let data = Data::of(event);
-        if data.text("lrmd_op") != Some("lrmd_rsc_exec") {
+        let data = DataElement::new(event);
+        if data.attr("lrmd_op") != Some("lrmd_rsc_exec") {
             return None;
         }
         let seconds = |name: &str| i64::from(data.number(name).max(0));
         Some(Self {
-            rsc: data.owned("lrmd_rsc_id")?,
-            action: data.text("lrmd_rsc_action")?.into(),
+            rsc: data.owned_attr("lrmd_rsc_id")?,
+            action: data.attr("lrmd_rsc_action")?.into(),
             interval_ms: data.milliseconds("lrmd_rsc_interval"),
             timeout_ms: data.number("lrmd_timeout"),
             start_delay_ms: data.number("lrmd_rsc_start_delay"),
-            user_data: data.owned("lrmd_rsc_userdata_str"),
+            user_data: data.owned_attr("lrmd_rsc_userdata_str"),
             parameters: data.parameters(),
             call_id: data.number("lrmd_callid"),
             exit: data.number("lrmd_exec_rc"),
             status: ExecStatus::from_number(data.number("lrmd_exec_op_status")),
-            reason: data.owned("lrmd_rsc_exit_reason"),
-            output: data.owned("lrmd_rsc_output"),
+            reason: data.owned_attr("lrmd_rsc_exit_reason"),
+            output: data.owned_attr("lrmd_rsc_output"),
             started_s: seconds("lrmd_run_time"),
             changed_s: seconds("lrmd_rcchange_time"),
             exec_ms: data.number("lrmd_exec_time"),

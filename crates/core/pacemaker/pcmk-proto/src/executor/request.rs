@@ -2,9 +2,8 @@
 
 use pcmk_types::Task;
 
-use super::options::{CHANGES_ONLY, DROP_RECURRING, ORIGINATOR_ONLY};
-use super::{IS_REFRESH, PROTOCOL, SERVICE, WANTS_CLAIMS};
-use crate::xml::Text;
+use super::{CallOptions, IS_REFRESH, PROTOCOL, SERVICE, WANTS_CLAIMS};
+use crate::xml::XmlBuilder;
 
 /// An action to run on a registered resource.
 #[derive(Clone, Copy, Debug)]
@@ -72,59 +71,64 @@ pub enum Request<'a> {
 }
 
 impl Request<'_> {
-    /// The request's XML. `origin` names the sender for people who read the message.
+    /// The request's XML. `origin` names the sender, and serves only for debugging.
     pub fn to_xml(self, origin: &str) -> String {
+        let none = CallOptions::empty();
         let (operation, timeout_ms, options) = match self {
-            Self::Info(_) => ("lrmd_rsc_info", 0, 0),
-            Self::Register { .. } => ("lrmd_rsc_register", 0, DROP_RECURRING),
-            Self::Unregister(_) | Self::Refresh(_) => ("lrmd_rsc_unregister", 0, 0),
-            Self::Claims(_) => ("lrmd_get_claims", 0, 0),
-            Self::Execute(action) => ("lrmd_rsc_exec", action.timeout_ms, CHANGES_ONLY),
-            Self::Cancel { .. } => ("lrmd_rsc_cancel", 0, 0),
-            Self::Alert { timeout_ms, .. } => ("lrmd_alert_exec", timeout_ms, ORIGINATOR_ONLY),
+            Self::Info(_) => ("lrmd_rsc_info", 0, none),
+            Self::Register { .. } => ("lrmd_rsc_register", 0, CallOptions::DROP_RECURRING),
+            Self::Unregister(_) | Self::Refresh(_) => ("lrmd_rsc_unregister", 0, none),
+            Self::Claims(_) => ("lrmd_get_claims", 0, none),
+            Self::Execute(action) => {
+                ("lrmd_rsc_exec", action.timeout_ms, CallOptions::CHANGES_ONLY)
+            }
+            Self::Cancel { .. } => ("lrmd_rsc_cancel", 0, none),
+            Self::Alert { timeout_ms, .. } => {
+                ("lrmd_alert_exec", timeout_ms, CallOptions::ORIGINATOR_ONLY)
+            }
         };
-        let mut text = command(operation);
-        text.number("lrmd_timeout", timeout_ms).number("lrmd_callopt", options);
-        self.add_data(&mut text, origin);
-        text.to_xml()
+        let mut xml = command(operation);
+        xml.set_number("lrmd_timeout", timeout_ms).set_number("lrmd_callopt", options.bits());
+        self.add_data(&mut xml, origin);
+        xml.to_xml()
     }
 
-    fn add_data(self, text: &mut Text, origin: &str) {
-        let wrapper = text.add(text.root(), "lrmd_calldata");
+    fn add_data(self, xml: &mut XmlBuilder, origin: &str) {
+        let wrapper = xml.add_element(xml.root(), "lrmd_calldata");
         let name = if matches!(self, Self::Alert { .. }) { "lrmd_alert" } else { "lrmd_rsc" };
-        let data = text.add(wrapper, name);
-        text.set_of(data, "lrmd_origin", origin);
+        let data = xml.add_element(wrapper, name);
+        xml.set_on(data, "lrmd_origin", origin);
         match self {
             Self::Info(rsc) | Self::Unregister(rsc) | Self::Claims(rsc) => {
-                text.set_of(data, "lrmd_rsc_id", rsc);
+                xml.set_on(data, "lrmd_rsc_id", rsc);
             }
             Self::Refresh(rsc) => {
-                text.set_all(data, &[("lrmd_rsc_id", Some(rsc)), (IS_REFRESH, Some("true"))]);
+                xml.set_all(data, &[("lrmd_rsc_id", Some(rsc)), (IS_REFRESH, Some("true"))]);
             }
             Self::Register { rsc, class, provider, agent } => {
-                text.set_of(data, "lrmd_rsc_id", rsc);
-                text.set_all(data, &[("lrmd_class", Some(class)), ("lrmd_provider", provider)]);
-                text.set_of(data, "lrmd_type", agent);
+                xml.set_on(data, "lrmd_rsc_id", rsc);
+                xml.set_all(data, &[("lrmd_class", Some(class)), ("lrmd_provider", provider)]);
+                xml.set_on(data, "lrmd_type", agent);
             }
             Self::Execute(action) => {
-                text.set_of(data, "lrmd_rsc_id", action.rsc);
-                text.set_of(data, "lrmd_rsc_action", action.name.as_str());
-                text.set_all(data, &[("lrmd_rsc_userdata_str", action.user_data)]);
-                text.set_of(data, "lrmd_rsc_interval", &action.interval_ms.to_string());
-                text.set_of(data, "lrmd_timeout", &action.timeout_ms.to_string());
-                text.set_of(data, "lrmd_rsc_start_delay", &action.start_delay_ms.to_string());
-                text.parameters(data, action.parameters);
+                xml.set_on(data, "lrmd_rsc_id", action.rsc);
+                xml.set_on(data, "lrmd_rsc_action", action.name.as_str());
+                xml.set_all(data, &[("lrmd_rsc_userdata_str", action.user_data)]);
+                xml.set_on(data, "lrmd_rsc_interval", &action.interval_ms.to_string());
+                xml.set_on(data, "lrmd_timeout", &action.timeout_ms.to_string());
+                xml.set_on(data, "lrmd_rsc_start_delay", &action.start_delay_ms.to_string());
+                xml.add_parameters(data, action.parameters);
             }
             Self::Cancel { rsc, action, interval_ms } => {
-                text.set_of(data, "lrmd_rsc_id", rsc);
-                text.set_of(data, "lrmd_rsc_action", action.as_str());
-                text.set_of(data, "lrmd_rsc_interval", &interval_ms.to_string());
+                xml.set_on(data, "lrmd_rsc_id", rsc);
+                xml.set_on(data, "lrmd_rsc_action", action.as_str());
+                xml.set_on(data, "lrmd_rsc_interval", &interval_ms.to_string());
             }
             Self::Alert { id, path, timeout_ms, variables } => {
-                text.set_of(data, "lrmd_alert_id", id);
-                text.set_of(data, "lrmd_alert_path", path);
-                text.set_of(data, "lrmd_timeout", &timeout_ms.to_string());
-                text.parameters(data, variables);
+                xml.set_on(data, "lrmd_alert_id", id);
+                xml.set_on(data, "lrmd_alert_path", path);
+                xml.set_on(data, "lrmd_timeout", &timeout_ms.to_string());
+                xml.add_parameters(data, variables);
             }
         }
     }
@@ -132,13 +136,13 @@ impl Request<'_> {
 
 /// The first request on a connection.
 pub fn registration(client_name: &str) -> String {
-    let mut text = command("register");
-    text.set("lrmd_clientname", client_name).set("lrmd_protocol_version", PROTOCOL);
-    text.set(WANTS_CLAIMS, "true").to_xml()
+    let mut xml = command("register");
+    xml.set("lrmd_clientname", client_name).set("lrmd_protocol_version", PROTOCOL);
+    xml.set(WANTS_CLAIMS, "true").to_xml()
 }
 
-fn command(operation: &str) -> Text {
-    Text::with("lrmd_command", &[("t", Some(SERVICE)), ("lrmd_op", Some(operation))])
+fn command(operation: &str) -> XmlBuilder {
+    XmlBuilder::with_attrs("lrmd_command", &[("t", Some(SERVICE)), ("lrmd_op", Some(operation))])
 }
 
 #[cfg(test)]

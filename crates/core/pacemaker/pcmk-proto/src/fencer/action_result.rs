@@ -1,4 +1,4 @@
-//! What came of an action or a request, and its form in messages.
+//! The result of a fence agent's action or of a fencer request, and its encoding in messages.
 
 use agents::standard::{Action, Standard, ended, output_of};
 use ha_xml::NodeRef;
@@ -10,10 +10,10 @@ use sansio::mutant;
 use super::message::{Message, integer};
 use super::result::{EXIT, LEGACY, NO_RESULT, REASON, STATUS, legacy_status};
 
-/// What an agent complained of, as far as return codes of old tell it apart.
+/// The kind of error that a fence agent printed on stderr. It selects the legacy return code.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Complaint {
-    /// Of nothing, or nobody knows.
+enum StderrHint {
+    /// The agent printed nothing, or its stderr is not available.
     #[default]
     None,
     Timeout,
@@ -21,58 +21,60 @@ enum Complaint {
     Other,
 }
 
-/// What came of an action or a request.
+/// The full result of an action or request, like upstream's `pcmk__action_result_t`.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Verdict=ActionResult"]
 pub struct Verdict {
-    /// The agent's exit status, or a `crm_exit_t` of the fencer's.
+    /// The agent's exit status, or a `crm_exit_t` if the fencer produced the result itself.
     pub exit: i32,
-    /// Whether it was executed; none where a peer of old did not say.
+    /// The execution status. `None` if it is unknown, as in the history of an older peer.
     pub status: Option<ExecStatus>,
-    /// Why, for people.
+    /// The exit reason.
     pub reason: Option<String>,
     /// What the agent wrote to its standard output.
     pub output: Option<String>,
-    complaint: Complaint,
+    stderr_hint: StderrHint,
 }
 
 impl Verdict {
-    /// Success.
     pub fn ok() -> Self {
         Self::new(ExitCode::OK.0, ExecStatus::Done, None)
     }
 
-    /// No success, and why.
+    /// A failure with an exit reason.
     pub fn failed(status: ExecStatus, reason: impl Into<String>) -> Self {
         Self::new(ExitCode::ERROR.0, status, Some(reason.into()))
     }
 
-    /// A request that cannot be carried out as it is.
+    /// The result of a request that is invalid or not permitted.
     pub fn invalid(exit: ExitCode, reason: impl Into<String>) -> Self {
         Self::new(exit.0, ExecStatus::Invalid, Some(reason.into()))
     }
 
-    /// A request that lacks something.
+    /// The result of a request that lacks a required attribute or element.
     pub fn incomplete() -> Self {
         Self::invalid(ExitCode::PROTOCOL, "Fencer API request missing required information (bug?)")
     }
 
-    /// Nothing can do it.
+    /// The result when no fence device can execute the action.
     pub fn no_device() -> Self {
         Self::new(ExitCode::ERROR.0, ExecStatus::NoFenceDevice, None)
     }
 
     fn new(exit: i32, status: ExecStatus, reason: Option<String>) -> Self {
-        let (output, complaint) = (None, Complaint::None);
-        Self { exit, status: Some(status), reason, output, complaint }
+        let (output, stderr_hint) = (None, StderrHint::None);
+        Self { exit, status: Some(status), reason, output, stderr_hint }
     }
 
-    /// [FENCE-1] Nothing but the exit status 0 of an agent that ended by itself is
+    /// [FENCE-1] The result of running a fence agent. Only a normal exit with status 0 is a
     /// success.
+    #[deprecated = "later:of_agent=from_child_event"]
     pub fn of_agent(program: &str, timeout_s: i64, event: &ChildEvent) -> Self {
-        let said = output_of(event);
-        let mut verdict = match event {
+        let output = output_of(event);
+        let mut result = match event {
             ChildEvent::Exited { code, .. } => {
-                // What a status beyond the agents' says is for people to find out.
+                // Fence agents have no standard exit statuses besides 0, so the status is kept as
+                // is.
                 let code = if mutant::active("FENCE-1/remove") { ExitCode::OK.0 } else { *code };
                 Self::new(code, ExecStatus::Done, None)
             }
@@ -87,18 +89,17 @@ impl Verdict {
                 Self::new(outcome.exit.max(ExitCode::ERROR.0), outcome.status, outcome.reason)
             }
         };
-        verdict.output = said.and_then(|said| text(&said.stdout));
-        verdict.complaint = said.map_or(Complaint::None, complaint);
-        verdict
+        result.output = output.and_then(|output| decode_output(&output.stdout));
+        result.stderr_hint = output.map_or(StderrHint::None, stderr_hint);
+        result
     }
 
     /// Keeps only as much output as an operation stores. The result of a fencing action is sent
     /// to every peer, so an agent that prints megabytes must not inflate it.
     pub fn shorten_output(&mut self) {
-        self.output = self.output.as_deref().map(|output| cut(output).to_owned());
+        self.output = self.output.as_deref().map(|output| truncate(output).to_owned());
     }
 
-    /// Whether it succeeded.
     pub fn is_ok(&self) -> bool {
         self.exit == ExitCode::OK.0 && self.status == Some(ExecStatus::Done)
     }
@@ -112,12 +113,13 @@ impl Verdict {
         }
     }
 
-    /// `: reason`, where there is one.
+    /// `: REASON` to append to a log line, or an empty string if there is no exit reason.
+    #[deprecated = "later:because=reason_suffix"]
     pub fn because(&self) -> String {
         self.reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default()
     }
 
-    /// The return code of old, which stands in messages beside the rest.
+    /// The legacy return code, a negative errno, which messages carry in `st_rc`.
     ///
     /// Source: `stonith__result2rc()` of Pacemaker 2.1.9.
     pub fn legacy_code(&self) -> i32 {
@@ -136,52 +138,54 @@ impl Verdict {
             Some(ExecStatus::Invalid) if self.exit == ExitCode::INSUFFICIENT_PRIV.0 => 13,
             Some(ExecStatus::Invalid) if self.exit == ExitCode::PROTOCOL.0 => 71,
             Some(ExecStatus::Invalid) if self.exit == ExitCode::EXPIRED.0 => 113,
-            _ => match self.complaint {
-                Complaint::None => 61,
-                Complaint::Timeout => 62,
-                Complaint::Unsupported => 95,
-                Complaint::Other => 201,
+            _ => match self.stderr_hint {
+                StderrHint::None => 61,
+                StderrHint::Timeout => 62,
+                StderrHint::Unsupported => 95,
+                StderrHint::Other => 201,
             },
         }
     }
 
-    /// Reads it from the attributes of an element; one without is no success.
+    /// Reads the result from the attributes of an element. A missing result is a failure.
     pub fn read(node: NodeRef<'_>) -> Self {
         let number = |name: &str| node.attr(name).and_then(integer);
-        let said = |name: &str| node.attr(name).map(|text| cut(text).to_owned());
-        let output = said("st_output");
-        let mut verdict = match (number(EXIT), number(STATUS), number(LEGACY)) {
+        let text_attr = |name: &str| node.attr(name).map(|text| truncate(text).to_owned());
+        let output = text_attr("st_output");
+        let mut result = match (number(EXIT), number(STATUS), number(LEGACY)) {
             (Some(exit), Some(status), _) => Self {
-                status: (status != UNKNOWN).then(|| ExecStatus::from_number(status)),
-                ..Self::new(exit, ExecStatus::Error, said(REASON))
+                status: (status != STATUS_UNKNOWN).then(|| ExecStatus::from_number(status)),
+                ..Self::new(exit, ExecStatus::Error, text_attr(REASON))
             },
-            (_, _, Some(rc)) => Self::of_legacy(rc),
+            (_, _, Some(rc)) => Self::from_legacy_code(rc),
             _ => Self::failed(ExecStatus::Error, NO_RESULT),
         };
-        verdict.output = output;
-        verdict
+        result.output = output;
+        result
     }
 
-    /// Of a fencer up to 2.1.2, which has nothing else to say.
-    fn of_legacy(rc: i32) -> Self {
+    /// Converts the legacy return code, which is all that a fencer up to 2.1.2 sends.
+    fn from_legacy_code(rc: i32) -> Self {
         if rc >= 0 {
             return Self::ok();
         }
         Self::failed(legacy_status(rc), format!("error {}", rc.unsigned_abs()))
     }
 
-    /// Reads one of a peer's history, where old ones say nothing.
+    /// Reads the result of an entry in a peer's history. Older peers send none, which makes it
+    /// unknown.
+    #[deprecated = "later:read_of_history=read_history_entry"]
     pub fn read_of_history(node: NodeRef<'_>) -> Self {
         if node.attr(EXIT).is_some() && node.attr(STATUS).is_some() {
             return Self::read(node);
         }
-        let reason = node.attr(REASON).map(|text| cut(text).to_owned());
+        let reason = node.attr(REASON).map(|text| truncate(text).to_owned());
         Self { status: None, ..Self::new(ExitCode::INDETERMINATE.0, ExecStatus::Error, reason) }
     }
 
-    /// Writes it as attributes of an element.
+    /// Writes the result as attributes of `node`.
     pub fn write(&self, message: &mut Message, node: ha_xml::NodeId) {
-        let status = self.status.map_or(UNKNOWN, ExecStatus::number);
+        let status = self.status.map_or(STATUS_UNKNOWN, ExecStatus::number);
         message.set_of(node, STATUS, &status.to_string());
         message.set_of(node, EXIT, &self.exit.to_string());
         if let Some(reason) = &self.reason {
@@ -194,33 +198,33 @@ impl Verdict {
     }
 }
 
-/// Of each text that an agent has said, in operations; bytes.
-const SAID_MAX: usize = 4096;
+/// How much of an agent's output and of its exit reason an operation stores, in bytes.
+const MAX_STORED_TEXT_BYTES: usize = 4096;
 
 /// `PCMK_EXEC_UNKNOWN`.
-const UNKNOWN: i32 = -2;
+const STATUS_UNKNOWN: i32 = -2;
 
-/// What is kept of a text that a peer tells of an agent; the history has hundreds of them.
-fn cut(text: &str) -> &str {
-    &text[..text.floor_char_boundary(SAID_MAX)]
+/// Limits an agent's text, because the fencing history holds hundreds of them.
+fn truncate(text: &str) -> &str {
+    &text[..text.floor_char_boundary(MAX_STORED_TEXT_BYTES)]
 }
 
-/// Up to its first NUL, as the reference's texts end there.
-fn text(bytes: &[u8]) -> Option<String> {
+/// Decodes an agent's output up to the first NUL, where upstream's C strings end.
+fn decode_output(bytes: &[u8]) -> Option<String> {
     let bytes = bytes.split(|byte| *byte == 0).next().unwrap_or_default();
     (!bytes.is_empty()).then(|| String::from_utf8_lossy(bytes).into_owned())
 }
 
-fn complaint(said: &Said) -> Complaint {
-    let Some(text) = text(&said.stderr) else { return Complaint::None };
+fn stderr_hint(output: &Said) -> StderrHint {
+    let Some(text) = decode_output(&output.stderr) else { return StderrHint::None };
     let text = text.to_ascii_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| text.contains(word));
     if has(&["timed out", "timeout"]) {
-        Complaint::Timeout
+        StderrHint::Timeout
     } else if has(&["unrecognised action", "unrecognized action", "unsupported action"]) {
-        Complaint::Unsupported
+        StderrHint::Unsupported
     } else {
-        Complaint::Other
+        StderrHint::Other
     }
 }
 
@@ -228,30 +232,30 @@ fn complaint(said: &Said) -> Complaint {
 mod tests {
     use super::*;
 
-    fn said(stdout: &str, stderr: &str) -> Said {
+    fn printed(stdout: &str, stderr: &str) -> Said {
         Said { pid: 7, stdout: stdout.into(), stderr: stderr.into() }
     }
 
-    fn truth() {
+    fn assert_only_exit_0_succeeds() {
         let of = |event| Verdict::of_agent("/usr/sbin/fence_x", 20, &event);
-        assert!(of(ChildEvent::Exited { code: 0, said: said("", "noise") }).is_ok());
+        assert!(of(ChildEvent::Exited { code: 0, said: printed("", "noise") }).is_ok());
         for event in [
-            ChildEvent::Exited { code: 1, said: said("", "") },
-            ChildEvent::Exited { code: 255, said: said("Success: Rebooted", "") },
-            ChildEvent::Signalled { signal: 9, said: said("", "") },
-            ChildEvent::TimedOut { said: said("", "") },
+            ChildEvent::Exited { code: 1, said: printed("", "") },
+            ChildEvent::Exited { code: 255, said: printed("Success: Rebooted", "") },
+            ChildEvent::Signalled { signal: 9, said: printed("", "") },
+            ChildEvent::TimedOut { said: printed("", "") },
             ChildEvent::SpawnFailed { errno: 2, found: false },
             ChildEvent::SpawnFailed { errno: 13, found: true },
             ChildEvent::NoSecret { why: "x".into() },
         ] {
-            let verdict = of(event.clone());
-            assert!(!verdict.is_ok() && verdict.legacy_code() < 0, "{event:?}: {verdict:?}");
+            let result = of(event.clone());
+            assert!(!result.is_ok() && result.legacy_code() < 0, "{event:?}: {result:?}");
         }
     }
 
     #[test]
     fn only_an_exit_status_of_0_is_success() {
-        truth();
+        assert_only_exit_0_succeeds();
     }
 
     #[cfg(debug_assertions)]
@@ -259,7 +263,7 @@ mod tests {
     fn lies_about_agents_are_found() {
         for mutant in ["FENCE-1/remove", "FENCE-1/weaken"] {
             sansio::mutant::set(Some(mutant));
-            let found = std::panic::catch_unwind(truth).is_err();
+            let found = std::panic::catch_unwind(assert_only_exit_0_succeeds).is_err();
             sansio::mutant::set(None);
             assert!(found, "{mutant} survives");
         }
@@ -268,27 +272,27 @@ mod tests {
     #[test]
     fn codes_of_old_are_those_of_the_reference() {
         let of = |event| Verdict::of_agent("/usr/sbin/fence_x", 20, &event).legacy_code();
-        let exited = |stderr| ChildEvent::Exited { code: 1, said: said("", stderr) };
+        let exited = |stderr| ChildEvent::Exited { code: 1, said: printed("", stderr) };
         assert_eq!(of(exited("")), -61);
         assert_eq!(of(exited("Connection timed out")), -62);
         assert_eq!(of(exited("ERROR: Unrecognised action 'x'")), -95);
         assert_eq!(of(exited("no")), -201);
-        assert_eq!(of(ChildEvent::TimedOut { said: said("", "") }), -62);
+        assert_eq!(of(ChildEvent::TimedOut { said: printed("", "") }), -62);
         assert_eq!(Verdict::incomplete().legacy_code(), -71);
         assert_eq!(Verdict::no_device().legacy_code(), -19);
     }
 
     #[test]
     fn what_is_written_is_read() {
-        let mut verdict = Verdict::failed(ExecStatus::Timeout, "too slow");
-        verdict.output = Some("n1\nn2".into());
+        let mut result = Verdict::failed(ExecStatus::Timeout, "too slow");
+        result.output = Some("n1\nn2".into());
         let mut message = Message::new("st-reply");
         let root = message.root();
-        verdict.write(&mut message, root);
+        result.write(&mut message, root);
         let text = "<st-reply op-status=\"2\" rc-code=\"1\" exit-reason=\"too slow\" \
                     st_output=\"n1&#x0A;n2\" st_rc=\"-62\"/>";
         assert_eq!(message.text(), text);
-        assert_eq!(Verdict::read(message.node(root)), verdict);
+        assert_eq!(Verdict::read(message.node(root)), result);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use crate::xml::{number, subtree};
 #[derive(Clone, Copy, Debug)]
 pub struct Incoming<'a>(pub NodeRef<'a>);
 
-/// What an event is.
+/// The kind of an IPC event from the fencer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EventKind<'a> {
     /// The result of a call.
@@ -103,7 +103,7 @@ pub struct FenceEvent<'a> {
     pub origin: Option<&'a str>,
     /// The operation's ID.
     pub id: Option<&'a str>,
-    /// How long ago the operation began, if its owner has said so.
+    /// How long ago the operation began, if the fencer that owns it has reported that.
     pub age_ms: Option<u64>,
 }
 
@@ -114,7 +114,7 @@ pub enum HistoryState {
     Done,
     /// The action failed.
     Failed,
-    /// The operation is in the state with this number.
+    /// The operation has not completed. The number is its `st_state`.
     Pending(i32),
 }
 
@@ -133,7 +133,6 @@ pub struct HistoryEntry {
     pub delegate: Option<String>,
     /// The exit reason.
     pub reason: Option<String>,
-    /// How far the operation is.
     pub state: HistoryState,
     /// When it completed: seconds since 1970, and nanoseconds.
     pub completed: (i64, i64),

@@ -1,85 +1,87 @@
-//! Messages of clients and peers: read wherever their data stands, and written.
+//! Parses and builds the XML messages of the fencer's clients and peers.
 
 use ha_xml::{Document, Form, NodeId, NodeRef, ParseError, ParseOptions};
 
 use crate::xml::{set_lossy, subtree};
 
-/// Elements of messages are not nested deeper.
-const DEPTH_MAX: u32 = 64;
-/// Names and ids in messages of peers are not longer; bytes.
-const NAME_MAX: usize = 4096;
+/// The deepest nesting of elements that a message may have.
+const MAX_DEPTH: u32 = 64;
+/// The longest name, ID or number that a peer's message may contain, in bytes.
+const MAX_VALUE_BYTES: usize = 4096;
 
-/// A message.
+/// A message to or from the fencer. Its payload can be at any depth, so lookups search all of it.
 #[derive(Clone, Debug)]
 pub struct Message {
     doc: Document,
 }
 
 impl Message {
-    /// Reads a text.
+    /// Parses a received message.
     ///
     /// # Errors
-    /// It is no XML, or beyond the bounds of a message.
+    /// The text is not well-formed XML, or exceeds a limit such as the nesting depth.
     pub fn parse(text: &[u8]) -> Result<Self, ParseError> {
-        let options = ParseOptions { max_depth: DEPTH_MAX, ..ParseOptions::default() };
+        let options = ParseOptions { max_depth: MAX_DEPTH, ..ParseOptions::default() };
         let doc = Document::parse_with(text, options)?;
         Ok(Self { doc })
     }
 
-    /// An empty one; names are the program's own.
+    /// Creates a message with only a root element. `name` must be a valid XML name.
     pub fn new(name: &str) -> Self {
-        Self { doc: Document::new(name).expect("names of elements are ours") }
+        Self { doc: Document::new(name).expect("element names are constants") }
     }
 
-    /// Its element.
     pub fn root(&self) -> NodeId {
         self.doc.root().id()
     }
 
-    /// One of its elements.
     pub fn node(&self, node: NodeId) -> NodeRef<'_> {
         self.doc.node(node)
     }
 
-    /// An attribute of the message itself.
+    /// An attribute of the root element.
     pub fn attr(&self, name: &str) -> Option<&str> {
         self.doc.root().attr(name)
     }
 
-    /// A number of the message itself; 0 where there is none.
+    /// An attribute of the root element as an integer, or 0 if it is missing or invalid.
     pub fn number(&self, name: &str) -> i32 {
         self.attr(name).and_then(integer).unwrap_or(0)
     }
 
-    fn all(&self) -> impl Iterator<Item = NodeRef<'_>> {
+    fn all_elements(&self) -> impl Iterator<Item = NodeRef<'_>> {
         subtree(self.doc.root())
     }
 
-    /// Whether all names, ids and numbers in it are of a sensible length; what agents have said
-    /// may be longer.
+    /// Whether no attribute is longer than `MAX_VALUE_BYTES`. A fence agent's output and exit
+    /// reason are exempt.
+    #[deprecated = "later:is_sensible=has_bounded_values"]
     pub fn is_sensible(&self) -> bool {
-        let said = |name: &str| matches!(name, "exit-reason" | "st_output");
-        let mut attrs = self.all().flat_map(NodeRef::attrs);
-        attrs.all(|attr| attr.value.len() <= NAME_MAX || said(attr.name))
+        let is_agent_text = |name: &str| matches!(name, "exit-reason" | "st_output");
+        let mut attrs = self.all_elements().flat_map(NodeRef::attrs);
+        attrs.all(|attr| attr.value.len() <= MAX_VALUE_BYTES || is_agent_text(attr.name))
     }
 
-    /// The first element that has an attribute.
+    /// The first element, in document order, that has this attribute.
+    #[deprecated = "later:with=find_with_attr"]
     pub fn with(&self, attribute: &str) -> Option<NodeRef<'_>> {
-        self.all().find(|node| node.attr(attribute).is_some())
+        self.all_elements().find(|node| node.attr(attribute).is_some())
     }
 
-    /// The first element of a name.
+    /// The first element, in document order, that has this name.
+    #[deprecated = "later:element=find_element"]
     pub fn element(&self, name: &str) -> Option<NodeRef<'_>> {
-        self.all().find(|node| node.is(name))
+        self.all_elements().find(|node| node.is(name))
     }
 
-    /// Sets an attribute of the message itself.
+    /// Sets an attribute of the root element.
     pub fn set(&mut self, name: &str, value: &str) -> &mut Self {
         self.set_of(self.root(), name, value);
         self
     }
 
-    /// Sets one that there may be no value for.
+    /// Sets an attribute of the root element, unless `value` is `None`.
+    #[deprecated = "later:set_some=set_opt"]
     pub fn set_some(&mut self, name: &str, value: Option<&str>) -> &mut Self {
         if let Some(value) = value {
             self.set(name, value);
@@ -87,33 +89,38 @@ impl Message {
         self
     }
 
-    /// Sets a number.
+    /// Sets an integer attribute of the root element.
     pub fn set_number(&mut self, name: &str, value: impl Into<i64>) -> &mut Self {
         self.set(name, &value.into().to_string())
     }
 
-    /// Sets an attribute of one of its elements. What XML cannot hold is left out.
+    /// Sets an attribute of `node`. Characters that XML cannot hold are dropped from the value.
+    #[deprecated = "later:set_of=set_on"]
     pub fn set_of(&mut self, node: NodeId, name: &str, value: &str) {
         set_lossy(&mut self.doc, node, name, value);
     }
 
-    /// Adds an element.
+    /// Appends an element. If that fails, it returns `parent`.
+    #[deprecated = "later:add=add_element"]
     pub fn add(&mut self, parent: NodeId, name: &str) -> NodeId {
         self.doc.add_element(parent, name).unwrap_or(parent)
     }
 
-    /// Copies an element of another message; one that is nested too deeply is left out.
+    /// Appends a copy of an element, unless the copy would be nested too deeply.
+    #[deprecated = "later:copy=append_copy"]
     pub fn copy(&mut self, parent: NodeId, node: NodeRef<'_>) {
         let _ = self.doc.insert_copy(parent, None, node);
     }
 
-    /// As it is sent.
+    /// The unformatted XML.
+    #[deprecated = "later:text=to_xml"]
     pub fn text(&self) -> String {
         self.doc.to_text(Form::UNFORMATTED)
     }
 }
 
-/// A number as the reference reads it: what follows its digits is not looked at.
+/// Parses an integer as upstream does, ignoring any text after the digits.
+#[deprecated = "later:integer=parse_int"]
 pub fn integer(text: &str) -> Option<i32> {
     pcmk_types::number::integer(text).and_then(|number| i32::try_from(number).ok())
 }

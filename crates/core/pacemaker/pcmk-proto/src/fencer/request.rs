@@ -4,7 +4,7 @@ use agents::linux_ha;
 use ha_xml::NodeId;
 
 use super::SERVICE;
-use crate::xml::Text;
+use crate::xml::XmlBuilder;
 
 const COMMAND: &str = "stonith_command";
 const DEVICE: &str = "st_device_id";
@@ -34,14 +34,14 @@ impl Sender {
     }
 }
 
-/// A fencing or unfencing of a node.
+/// A request to fence or unfence a node.
 #[derive(Clone, Copy, Debug)]
 pub struct Fencing<'a> {
     /// The node's name.
     pub target: &'a str,
     /// `reboot`, `off` or `on`.
     pub action: &'a str,
-    /// The same action succeeds at once if it succeeded within this time.
+    /// If the same action succeeded within this time, the request succeeds without repeating it.
     pub tolerance_s: i64,
     /// The delay before the action. -1 also disables the delays of the devices.
     pub delay_s: i64,
@@ -58,7 +58,7 @@ pub enum LevelTarget<'a> {
     Attribute(&'a str, &'a str),
 }
 
-/// What the fencer is asked to do.
+/// The operation of a request, with its arguments.
 #[derive(Clone, Copy, Debug)]
 pub enum Command<'a> {
     /// Fences or unfences a node.
@@ -70,7 +70,7 @@ pub enum Command<'a> {
         /// The action's name.
         action: &'a str,
     },
-    /// Tells the fencer which nodes have a watchdog. Other versions take it for a `list` action.
+    /// Reports which nodes have a watchdog. Other versions treat it as a `list` action.
     ReportWatchdogs(&'a super::WatchdogReport),
     /// Registers a device. A Linux-HA plugin is replaced with its wrapper agent.
     RegisterDevice {
@@ -89,18 +89,18 @@ pub enum Command<'a> {
     ListDevices(Option<&'a str>),
     /// Adds a topology level.
     AddLevel {
-        /// The nodes that it applies to.
+        /// The nodes that the level applies to.
         target: LevelTarget<'a>,
-        /// Its index.
+        /// The level's position in the target's topology.
         index: i32,
-        /// The IDs of its devices, separated by commas.
+        /// The IDs of the level's devices, separated by commas.
         devices: &'a str,
     },
     /// Removes a topology level.
     RemoveLevel {
-        /// The nodes that it applies to.
+        /// The nodes that the level applies to.
         target: LevelTarget<'a>,
-        /// Its index.
+        /// The level's position in the target's topology.
         index: i32,
     },
     /// Queries, clears or synchronizes the history of this node, or of all nodes.
@@ -110,7 +110,6 @@ pub enum Command<'a> {
 /// A request of a registered client.
 #[derive(Clone, Copy, Debug)]
 pub struct Request<'a> {
-    /// What to do.
     pub command: Command<'a>,
     /// Bits of [`super::options`].
     pub options: i32,
@@ -121,66 +120,66 @@ pub struct Request<'a> {
 impl Request<'_> {
     /// The request's XML.
     pub fn to_xml(self, sender: Sender, call_id: i32) -> String {
-        let mut text = command(self.command.operation());
-        text.number("st_callid", call_id).number("st_callopt", self.options);
-        text.number("st_timeout", self.timeout_s);
+        let mut xml = command(self.command.operation());
+        xml.set_number("st_callid", call_id).set_number("st_callopt", self.options);
+        xml.set_number("st_timeout", self.timeout_s);
         // The fencer reads the delay from the command, not from its data.
         if let Command::Fence(Fencing { delay_s, .. }) = self.command
             && (delay_s != 0 || sender == Sender::Controller)
         {
-            text.number("st_delay", delay_s);
+            xml.set_number("st_delay", delay_s);
         }
         if !matches!(self.command, Command::History(None)) || sender == Sender::StonithAdmin {
-            let wrapper = text.add(text.root(), "st_calldata");
-            self.add_data(&mut text, wrapper, sender);
+            let wrapper = xml.add_element(xml.root(), "st_calldata");
+            self.add_data(&mut xml, wrapper, sender);
         }
-        text.to_xml()
+        xml.to_xml()
     }
 
-    fn add_data(self, text: &mut Text, wrapper: NodeId, sender: Sender) {
+    fn add_data(self, xml: &mut XmlBuilder, wrapper: NodeId, sender: Sender) {
         let origin = ("st_origin", sender.origin());
         match self.command {
             Command::Fence(fencing) => {
-                let data = text.add(wrapper, sender.target_element());
-                text.set_of(data, "st_target", fencing.target);
-                text.set_of(data, "st_device_action", fencing.action);
-                text.set_of(data, "st_timeout", &self.timeout_s.to_string());
-                text.set_of(data, "st_tolerance", &fencing.tolerance_s.to_string());
-                text.set_of(data, "st_delay", &fencing.delay_s.to_string());
+                let data = xml.add_element(wrapper, sender.target_element());
+                xml.set_on(data, "st_target", fencing.target);
+                xml.set_on(data, "st_device_action", fencing.action);
+                xml.set_on(data, "st_timeout", &self.timeout_s.to_string());
+                xml.set_on(data, "st_tolerance", &fencing.tolerance_s.to_string());
+                xml.set_on(data, "st_delay", &fencing.delay_s.to_string());
             }
             Command::Execute { device, action } => {
-                let data = text.add(wrapper, DEVICE);
-                text.set_all(data, &[origin, ("st_device_id", Some(device))]);
-                text.set_of(data, "st_device_action", action);
+                let data = xml.add_element(wrapper, DEVICE);
+                xml.set_all(data, &[origin, ("st_device_id", Some(device))]);
+                xml.set_on(data, "st_device_action", action);
             }
             Command::ReportWatchdogs(report) => {
-                let data = text.add(wrapper, DEVICE);
-                text.set_all(data, &[origin, ("st_device_id", Some("watchdog"))]);
-                text.set_of(data, "st_device_action", "list");
+                let data = xml.add_element(wrapper, DEVICE);
+                xml.set_all(data, &[origin, ("st_device_id", Some("watchdog"))]);
+                xml.set_on(data, "st_device_action", "list");
                 for (name, value) in report.attributes() {
-                    text.set_of(data, name, &value);
+                    xml.set_on(data, name, &value);
                 }
             }
             Command::RegisterDevice { id, agent, namespace, parameters } => {
-                let data = text.add(wrapper, DEVICE);
-                text.set_all(data, &[("id", Some(id)), origin]);
-                set_agent(text, data, agent, namespace, parameters);
+                let data = xml.add_element(wrapper, DEVICE);
+                xml.set_all(data, &[("id", Some(id)), origin]);
+                set_agent(xml, data, agent, namespace, parameters);
             }
             Command::RemoveDevice(id) => {
-                let data = text.add(wrapper, DEVICE);
-                text.set_all(data, &[origin, ("id", Some(id))]);
+                let data = xml.add_element(wrapper, DEVICE);
+                xml.set_all(data, &[origin, ("id", Some(id))]);
             }
             Command::ListDevices(target) => {
-                let data = text.add(wrapper, DEVICE);
-                text.set_all(data, &[("st_target", target), ("st_device_action", Some("off"))]);
+                let data = xml.add_element(wrapper, DEVICE);
+                xml.set_all(data, &[("st_target", target), ("st_device_action", Some("off"))]);
             }
             Command::AddLevel { target, index, devices } => {
-                add_level(text, wrapper, target, index, devices);
+                add_level(xml, wrapper, target, index, devices);
             }
-            Command::RemoveLevel { target, index } => add_level(text, wrapper, target, index, ""),
+            Command::RemoveLevel { target, index } => add_level(xml, wrapper, target, index, ""),
             Command::History(Some(target)) => {
-                let data = text.add(wrapper, sender.target_element());
-                text.set_of(data, "st_target", target);
+                let data = xml.add_element(wrapper, sender.target_element());
+                xml.set_on(data, "st_target", target);
             }
             Command::History(None) => {}
         }
@@ -209,52 +208,58 @@ pub fn registration(client_name: &str) -> String {
 
 /// Turns a kind of notification on, such as [`super::NOTIFY_FENCE`].
 pub fn subscription(sender: Sender, kind: &str) -> String {
-    let mut text = match sender {
+    let mut xml = match sender {
         Sender::StonithAdmin => {
-            Text::with("stonith_set_notification", &[("st_op", Some("st_notify"))])
+            XmlBuilder::with_attrs("stonith_set_notification", &[("st_op", Some("st_notify"))])
         }
         Sender::Controller | Sender::Executor | Sender::Monitor => command("st_notify"),
     };
-    text.set("st_notify_activate", kind).to_xml()
+    xml.set("st_notify_activate", kind).to_xml()
 }
 
-fn command(operation: &str) -> Text {
-    Text::with(COMMAND, &[("t", Some(SERVICE)), ("st_op", Some(operation))])
+fn command(operation: &str) -> XmlBuilder {
+    XmlBuilder::with_attrs(COMMAND, &[("t", Some(SERVICE)), ("st_op", Some(operation))])
 }
 
 fn set_agent(
-    text: &mut Text,
+    xml: &mut XmlBuilder,
     device: NodeId,
     agent: &str,
     namespace: Option<&str>,
     parameters: &[(String, String)],
 ) {
     if !linux_ha::is_plugin(agent) {
-        text.set_all(device, &[("agent", Some(agent)), ("namespace", namespace)]);
-        return text.parameters(device, parameters);
+        xml.set_all(device, &[("agent", Some(agent)), ("namespace", namespace)]);
+        return xml.add_parameters(device, parameters);
     }
     // Pacemaker's fencer expects its clients to wrap Linux-HA plugins.
     let mut parameters = parameters.to_vec();
     parameters.retain(|(name, _)| name != linux_ha::PARAMETER);
     parameters.push((linux_ha::PARAMETER.to_owned(), agent.to_owned()));
-    text.set_of(device, "agent", linux_ha::WRAPPER);
-    text.set_of(device, "namespace", linux_ha::NAMESPACE);
-    text.parameters(device, &parameters);
+    xml.set_on(device, "agent", linux_ha::WRAPPER);
+    xml.set_on(device, "namespace", linux_ha::NAMESPACE);
+    xml.add_parameters(device, &parameters);
 }
 
-fn add_level(text: &mut Text, parent: NodeId, target: LevelTarget<'_>, index: i32, devices: &str) {
-    let level = text.add(parent, "fencing-level");
-    text.set_of(level, "id", &index.to_string());
-    text.set_of(level, "index", &index.to_string());
+fn add_level(
+    xml: &mut XmlBuilder,
+    parent: NodeId,
+    target: LevelTarget<'_>,
+    index: i32,
+    devices: &str,
+) {
+    let level = xml.add_element(parent, "fencing-level");
+    xml.set_on(level, "id", &index.to_string());
+    xml.set_on(level, "index", &index.to_string());
     match target {
-        LevelTarget::Name(name) => text.set_of(level, "target", name),
-        LevelTarget::Pattern(pattern) => text.set_of(level, "target-pattern", pattern),
+        LevelTarget::Name(name) => xml.set_on(level, "target", name),
+        LevelTarget::Pattern(pattern) => xml.set_on(level, "target-pattern", pattern),
         LevelTarget::Attribute(name, value) => {
-            text.set_of(level, "target-attribute", name);
-            text.set_of(level, "target-value", value);
+            xml.set_on(level, "target-attribute", name);
+            xml.set_on(level, "target-value", value);
         }
     }
-    text.set_of(level, "devices", devices);
+    xml.set_on(level, "devices", devices);
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ pub(super) const REASON: &str = "exit-reason";
 /// The legacy return code, which is all that a fencer up to 2.1.2 sends.
 pub(super) const LEGACY: &str = "st_rc";
 
-/// The reason that stands in for a missing result.
+/// The exit reason for a message that has no result.
 pub(super) const NO_RESULT: &str =
     "Fencer reply contained neither a full result nor a legacy return code (bug?)";
 /// The legacy return code of a failure without further detail.
@@ -99,7 +99,7 @@ impl Incoming<'_> {
     }
 }
 
-/// The execution status that a legacy return code stands for.
+/// The execution status that corresponds to a legacy return code.
 pub(super) fn legacy_status(rc: i32) -> ExecStatus {
     match rc {
         0.. => ExecStatus::Done,

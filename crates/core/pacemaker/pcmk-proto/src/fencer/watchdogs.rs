@@ -1,4 +1,4 @@
-//! Systole's extension by which a controller tells the fencers which nodes have a watchdog.
+//! Systole's extension by which a controller reports to the fencers which nodes have a watchdog.
 
 use ha_xml::NodeRef;
 
@@ -6,8 +6,8 @@ const ARMED: &str = "st_with_watchdog";
 const UNARMED: &str = "st_without_watchdog";
 const PRESUMED: &str = "st_presumed_watchdog";
 
-/// The controller's own node, and the remote nodes that are connected to it. The DC adds those of
-/// the hosts that send no reports.
+/// The watchdog checks of a controller's own node and of the remote nodes that are connected to it.
+/// The DC adds the remote nodes of connection hosts that send no reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WatchdogReport {
     /// The nodes that have passed the check of `stonith-watchdog-timeout`.

@@ -1,4 +1,4 @@
-//! Requests, calculations and the files that they leave.
+//! Tests of requests, calculations and the saved inputs.
 
 use sansio::Job;
 use sansio::edge::{FileStep, FilesFailed, User};
@@ -11,7 +11,7 @@ const ROOT: Credentials = Credentials { pid: 9, uid: 0, gid: 0 };
 const MEMBER: Credentials = Credentials { pid: 9, uid: 1000, gid: 190 };
 const CLIENT: Conn = Conn(1);
 
-/// A scheduler with its driver.
+/// The daemon's core, with the test as its driver.
 struct Kit {
     core: Schedulerd,
     codec: Codec,
@@ -25,14 +25,14 @@ impl Kit {
         let core = Schedulerd::new(config, &sched_cases::Extended);
         let mut kit = Self { core, codec: Codec { buffer: 1 << 17 }, number: 0 };
         let outputs = kit.drain();
-        assert!(matches!(&outputs[..], [Output::Files { id: START, .. }]));
+        assert!(matches!(&outputs[..], [Output::Files { id: READ_NUMBERS, .. }]));
         kit
     }
 
     fn started(numbers: [&str; 3]) -> Self {
         let mut kit = Self::new();
         let found = numbers.map(|text| FileFound::Content(Some(text.as_bytes().to_vec())));
-        let outputs = kit.input(Input::FilesDone { id: START, outcome: Ok(found.to_vec()) });
+        let outputs = kit.input(Input::FilesDone { id: READ_NUMBERS, outcome: Ok(found.to_vec()) });
         assert!(outputs.contains(&Output::Ready));
         kit
     }
@@ -50,7 +50,7 @@ impl Kit {
         self.input(Input::Accepted { conn, service: SERVICE.into(), peer });
     }
 
-    /// Sends a text; the status of the acknowledgement, and what else came of it.
+    /// Sends a request. Returns the status of its acknowledgement, and the other outputs.
     fn send(&mut self, conn: Conn, text: &str) -> (Option<String>, Vec<Output<SchedulerJob>>) {
         self.number += 1;
         let frame = self.codec.request(self.number, Flags::CLIENT_RESPONSE, text.as_bytes());
@@ -69,8 +69,8 @@ impl Kit {
         (status, outputs)
     }
 
-    /// Does what the job in these outputs says.
-    fn work(&mut self, outputs: &[Output<SchedulerJob>]) -> Vec<Output<SchedulerJob>> {
+    /// Runs the calculation in these outputs, and delivers its result.
+    fn run_job(&mut self, outputs: &[Output<SchedulerJob>]) -> Vec<Output<SchedulerJob>> {
         let (id, job) = job(outputs).expect("a job");
         let outcome = SchedulerJob::Calculate(job).run(&sansio::Cancel::new(&|| false));
         self.input(Input::JobDone { id, outcome })
@@ -140,10 +140,10 @@ fn requests_are_worked_on_one_at_a_time_and_numbered() {
     assert_eq!(status.as_deref(), Some("112"));
     let (_, nothing) = kit.send(CLIENT, &calculation(2));
     assert!(job(&nothing).is_none(), "the first is under way");
-    let second = kit.work(&first);
-    // Fencing is on and nothing can fence.
+    let second = kit.run_job(&first);
+    // Fencing is enabled without a fence device, which is a configuration error.
     assert_eq!(created(&second), ["pe-error-7.bz2", "pe-error.last"]);
-    let third = kit.work(&second);
+    let third = kit.run_job(&second);
     assert_eq!(created(&third), ["pe-error-8.bz2", "pe-error.last"]);
     let numbers: Vec<u32> = [&first, &second]
         .iter()
@@ -151,9 +151,9 @@ fn requests_are_worked_on_one_at_a_time_and_numbered() {
         .map(|job| job.1.transition)
         .collect();
     assert_eq!(numbers, [0, 1]);
-    // The same again is answered and not kept.
+    // An identical input is answered but not saved again.
     let (_, again) = kit.send(CLIENT, &calculation(2));
-    let again = kit.work(&again);
+    let again = kit.run_job(&again);
     assert_eq!(created(&again), [""; 0]);
     assert!(again.iter().any(|output| matches!(output, Output::Frame { .. })));
 }
@@ -163,13 +163,13 @@ fn a_queue_has_an_end_and_goes_with_its_client() {
     let mut kit = Kit::started(["", "", ""]);
     kit.connect(CLIENT, ROOT);
     let (_, first) = kit.send(CLIENT, &calculation(0));
-    for epoch in 0..MOST_WAITING {
+    for epoch in 0..MAX_QUEUED_REQUESTS {
         let epoch = u32::try_from(epoch).expect("few");
         assert_eq!(kit.send(CLIENT, &calculation(epoch)).0.as_deref(), Some("112"));
     }
     assert_eq!(kit.send(CLIENT, &calculation(99)).0.as_deref(), Some("69"));
     kit.input(Input::Closed { conn: CLIENT, why: String::new() });
-    let after = kit.work(&first);
+    let after = kit.run_job(&first);
     assert!(job(&after).is_none() && !after.iter().any(|o| matches!(o, Output::Frame { .. })));
 }
 
@@ -196,7 +196,7 @@ fn it_ends_when_inputs_are_on_disk() {
     let mut kit = Kit::started(["", "", ""]);
     kit.connect(CLIENT, ROOT);
     let (_, outputs) = kit.send(CLIENT, &calculation(1));
-    let outputs = kit.work(&outputs);
+    let outputs = kit.run_job(&outputs);
     let id = outputs.iter().find_map(|output| match output {
         Output::Files { id, .. } => Some(*id),
         _ => None,
@@ -211,7 +211,7 @@ fn it_ends_when_inputs_are_on_disk() {
 fn a_folder_that_cannot_be_read_ends_it() {
     for (errno, code) in [(13, 100), (EAGAIN, 1)] {
         let outcome = Err(FilesFailed { step: 0, error: FileError::System(errno) });
-        let outputs = Kit::new().input(Input::FilesDone { id: START, outcome });
+        let outputs = Kit::new().input(Input::FilesDone { id: READ_NUMBERS, outcome });
         assert!(outputs.contains(&Output::Exit { code }));
     }
 }
@@ -247,7 +247,7 @@ fn the_log_explains_a_resource_that_cannot_run() {
     let mut kit = Kit::started(["", "", ""]);
     kit.connect(CLIENT, ROOT);
     let (_, outputs) = kit.send(CLIENT, &request("pe_calc", &cib));
-    let outputs = kit.work(&outputs);
+    let outputs = kit.run_job(&outputs);
     let lines = outputs.iter().filter_map(|output| match output {
         Output::Log { level: Level::Info, text, .. } => Some(text.as_str()),
         _ => None,

@@ -4,7 +4,7 @@ use super::kit::{Kit, UUID, message};
 
 /// Whether the DC writes a claim for `db` when node 2 joins with `reported`.
 fn keeps_claim(task: &str, status: i32, reported: &str, flag: &str) -> bool {
-    keeps_claim_on(Kit::decides(), task, status, reported, flag)
+    keeps_claim_on(Kit::idle_dc(), task, status, reported, flag)
 }
 
 fn keeps_claim_on(mut kit: Kit, task: &str, status: i32, reported: &str, flag: &str) -> bool {
@@ -20,7 +20,7 @@ fn keeps_claim_on(mut kit: Kit, task: &str, status: i32, reported: &str, flag: &
         let head = format!("crm_sys_to='dc' crm_sys_from='crmd' {flag}");
         move |round| message("join_confirm", &format!("{head} join_id='{round}'"), &state)
     }));
-    kit.hears(2, &message("join_announce", "crm_sys_to='dc' crm_sys_from='crmd'", ""));
+    kit.receive(2, &message("join_announce", "crm_sys_to='dc' crm_sys_from='crmd'", ""));
     kit.count("cib_shm", &["uname=\"n2\"", "crm-debug-origin=\"claim\""]) > 0
 }
 
@@ -42,7 +42,7 @@ pub(super) fn a_join_keeps_what_an_incomplete_history_omits() {
 #[test]
 fn the_first_history_of_an_idle_node_is_complete() {
     for was_idle in [false, true] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         kit.core.nodes.roster_mut().set_idle(2, was_idle);
         kit.core.nodes.roster_mut().set_idle(2, false);
         assert_eq!(keeps_claim_on(kit, "start", 0, "", "history_is_complete='false'"), !was_idle);

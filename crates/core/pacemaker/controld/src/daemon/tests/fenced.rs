@@ -12,7 +12,7 @@ use crate::nodes::JoinPhase;
 #[test]
 fn what_was_promoted_on_a_fenced_member_is_promoted_elsewhere() {
     let promote = |after| action(2, "promote", "id=\"db\"", 2, after);
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.states = "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' expected='member'>\
          <lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op id='db_last_0' operation='promote'/>\
          </lrm_resource></lrm_resources></lrm></node_state>"
@@ -28,22 +28,22 @@ fn what_was_promoted_on_a_fenced_member_is_promoted_elsewhere() {
 fn a_deleted_history_confirms_no_fencing() {
     let mut kit = fencing();
     let head = format!("crm_sys_to='crmd' crm_sys_from='tengine' transition-key='1:50:0:{UUID}'");
-    kit.hears(2, &message("lrm_delete", &head, "<crm_event mode='cib' on_node='n3'/>"));
+    kit.receive(2, &message("lrm_delete", &head, "<crm_event mode='cib' on_node='n3'/>"));
     assert_eq!(kit.count("peer", &START), 0);
 }
 
 #[test]
 fn who_is_fenced_by_hand_and_hangs_is_not_waited_for() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.silent.insert(2);
     kit.event("stonith-ng", &notice("n2", 0));
-    kit.pass(3);
+    kit.advance(3);
     assert_eq!(kit.state(), State::Idle);
 }
 
 #[test]
 fn a_node_that_only_the_cib_knows_is_fenced_by_hand() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let old = messaging::cluster::ConfiguredNode { uuid: "9".into(), name: "n9".into() };
     kit.core.nodes.with_cache(|peers| peers.set_configured(&[old]));
     kit.event("stonith-ng", &notice("n9", 0));
@@ -52,8 +52,8 @@ fn a_node_that_only_the_cib_knows_is_fenced_by_hand() {
 
 #[test]
 fn a_state_that_an_administrator_deleted_is_written_again() {
-    let mut kit = Kit::decides();
-    kit.asked.clear();
+    let mut kit = Kit::idle_dc();
+    kit.sent.clear();
     let news = "<notify t='cib_notify' subt='cib_diff_notify' cib_clientname='cibadmin'>\
          <cib_update_result><diff format='2'><change operation='delete' \
          path=\"/cib/status/node_state[@id='2']\"/></diff></cib_update_result></notify>";
@@ -64,7 +64,7 @@ fn a_state_that_an_administrator_deleted_is_written_again() {
 
 #[test]
 fn no_patience_is_the_default_and_attempts_may_be_infinite() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     let options = "<crm_config><cluster_property_set id='s'>\
          <nvpair id='a' name='shutdown-escalation' value='0'/>\
          <nvpair id='b' name='stonith-max-attempts' value='INFINITY'/>\
@@ -72,7 +72,7 @@ fn no_patience_is_the_default_and_attempts_may_be_infinite() {
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
     kit.load_options(&options);
     kit.input(Input::Stop);
-    kit.pass(60);
+    kit.advance(60);
     assert_eq!((kit.exit, kit.core.options.fencing_max_attempts), (None, 1_000_000));
 }
 
@@ -80,15 +80,15 @@ fn no_patience_is_the_default_and_attempts_may_be_infinite() {
 fn a_fencing_takes_no_time_from_others_that_join() {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
-    kit.is_elected();
+    kit.win_election();
     kit.event("stonith-ng", &notice("n2", 0));
-    kit.pass(9);
+    kit.advance(9);
     assert_eq!((kit.join_of(2), kit.join_of(3)), (JoinPhase::None, JoinPhase::Welcomed));
 }
 
 #[test]
 fn the_log_says_for_whom_a_promotion_waits() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.states =
         "<node_state id='3' uname='n3' in_ccm='true' crmd='online' join='down' expected='banned'/>"
             .into();
@@ -99,45 +99,45 @@ fn the_log_says_for_whom_a_promotion_waits() {
 
 #[test]
 fn alerts_get_the_task_and_the_code_of_a_fencing() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
     kit.load_options(&options);
     kit.event("stonith-ng", &notice("n3", 1).replace(" rc-code", " st_rc='-62' rc-code"));
     let told = ["CRM_alert_task=\"st_notify_fence\"", "CRM_alert_rc=\"-62\""];
-    assert_eq!(kit.count("lrmd", &told), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("lrmd", &told), 1, "{:?}", kit.sent);
 }
 
 #[test]
 fn a_failed_fencing_is_logged_and_alerted_as_an_error() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
     kit.load_options(&options);
     kit.event("stonith-ng", &notice("n3", 1));
     let alert = "Operation reboot of n3 by n3 for someone@n3: Error (ref=id)";
-    assert_eq!(kit.count("lrmd", &[alert]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("lrmd", &[alert]), 1, "{:?}", kit.sent);
     assert_eq!(kit.count("log", &["Peer n3 was not terminated", "someone@n3: Error |"]), 1);
 
     let mut kit = fencing();
     kit.event("stonith-ng", &fenced(last_call(&kit), 1));
-    assert_eq!(kit.count("log", &["Fence operation for n3 failed: Error"]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("log", &["Fence operation for n3 failed: Error"]), 1, "{:?}", kit.sent);
 }
 
 #[test]
 fn the_priority_fencing_delay_reaches_the_fencer() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let delayed = "<attributes CRM_meta_priority_fencing_delay=\"15\"";
     kit.plan(&plan(50, &fence("").replace("<attributes", delayed)));
     let sent =
-        kit.asked.iter().find(|(to, text)| to == "stonith-ng" && text.contains("\"st_fence\""));
+        kit.sent.iter().find(|(to, text)| to == "stonith-ng" && text.contains("\"st_fence\""));
     let command = ha_xml::Document::parse(sent.expect("a request").1.as_bytes()).expect("XML");
     assert_eq!(command.root().attr("st_delay"), Some("15"));
 }
 
 #[test]
 fn being_fenced_while_alive_is_critical() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     let conn = kit.conn("stonith-ng").expect("connected");
     let frame = Codec::default().event(1, Flags::NONE, notice("n1", 0).as_bytes()).expect("short");
     Core::handle(&mut kit.core, kit.now, Input::Frame { conn, frame });
@@ -150,20 +150,20 @@ fn being_fenced_while_alive_is_critical() {
 
 #[test]
 fn history_is_deleted_whatever_the_case_of_the_node_name() {
-    let mut kit = Kit::decides();
-    kit.goes(3);
+    let mut kit = Kit::idle_dc();
+    kit.lose_node(3);
     kit.event("stonith-ng", &notice("N3", 0));
-    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "]/*"]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "]/*"]), 1, "{:?}", kit.sent);
 
     let cleanup = "<rsc_op mode='cib' on_node='N3'><primitive id='web'/></rsc_op>";
-    kit.hears(2, &message("lrm_delete", "crm_sys_to='crmd' crm_sys_from='client'", cleanup));
-    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "web"]), 1, "{:?}", kit.asked);
+    kit.receive(2, &message("lrm_delete", "crm_sys_to='crmd' crm_sys_from='client'", cleanup));
+    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "web"]), 1, "{:?}", kit.sent);
     assert_eq!(kit.count("cib_shm", &["N3"]), 0);
 }
 
 #[test]
 fn a_successful_fencing_clears_earlier_failures() {
-    let mut member = Kit::follows();
+    let mut member = Kit::member();
     member.event("stonith-ng", &notice("n3", 1));
     let mut dc = fencing();
     dc.event("stonith-ng", &fenced(last_call(&dc), 1));
@@ -176,7 +176,7 @@ fn a_successful_fencing_clears_earlier_failures() {
 
 #[test]
 fn alerts_and_their_invalid_values_are_logged() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'>\
          <meta_attributes id='m'><nvpair id='t' name='timeout' value='soon'/></meta_attributes>\
          <recipient id='r' value='admin'/></alert></alerts></found>";
@@ -191,7 +191,7 @@ fn alerts_and_their_invalid_values_are_logged() {
 
 #[test]
 fn an_alert_variable_may_have_any_name() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'>\
          <instance_attributes id='i'><nvpair id='n' name='a/b' value='x'/></instance_attributes>\
          </alert></alerts></found>";
@@ -204,11 +204,11 @@ fn an_alert_variable_may_have_any_name() {
 #[test]
 fn a_fencing_of_the_earlier_boot_does_not_stop_an_empty_node() {
     let stays_down = |is_empty: bool, age_ms: u32| {
-        let mut kit = Kit::follows();
+        let mut kit = Kit::member();
         if is_empty {
             kit.core.fencing.note_empty_node(&kit.core.rt);
         }
-        kit.pass(5);
+        kit.advance(5);
         let age = format!("st_age_ms='{age_ms}' st_target=");
         kit.event("stonith-ng", &notice("n1", 0).replace("st_target=", &age));
         kit.exit.is_some()
@@ -220,7 +220,7 @@ fn a_fencing_of_the_earlier_boot_does_not_stop_an_empty_node() {
 
 #[test]
 fn a_partition_that_cannot_fence_itself_stops_its_resources() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let options = "<crm_config><cluster_property_set id='s'><nvpair id='p' \
                    name='no-quorum-policy' value='fence'/></cluster_property_set></crm_config>";
     kit.load_options(&ha_xml::Document::parse(options.as_bytes()).expect("XML"));

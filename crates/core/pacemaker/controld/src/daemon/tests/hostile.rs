@@ -1,6 +1,6 @@
-//! Messages that nobody should send, in every state; daemons that fail, and clocks that
-//! jump: no panic, no endless work, nothing started that waits for a fencing, and a
-//! controller that still lives can decide, or ends when it is to end.
+//! Random invalid messages in every state, daemon failures and clock jumps. The controller must not
+//! panic, loop, or start a resource that waits for a fencing. If it survives, it must still work as
+//! DC, and exit on request.
 
 use sansio::Rng;
 use sansio::edge::{Channel, Frame, Input};
@@ -46,10 +46,10 @@ fn pick<T: Copy>(rng: &mut Rng, all: &[T]) -> T {
     *rng.pick(all).expect("there are some")
 }
 
-/// What may stand in a message, at its place or not.
+/// A random payload, which may or may not suit the message.
 fn data(rng: &mut Rng) -> String {
     let (number, other) = (pick(rng, &NUMBERS), pick(rng, &NUMBERS));
-    // Also the key of the fencing that is under way.
+    // The keys include that of the pending fencing.
     let key = pick(rng, &["1:50:0", "2:50:0", "1:49:0", "-1:-1:0", "1:50", ":::"]);
     let op = format!(
         "<lrm_rsc_op id=\"a\" operation_key=\"web_start_0\" transition-key=\"{key}:{UUID}\" \
@@ -93,7 +93,7 @@ fn random_message(rng: &mut Rng, kit: &Kit) -> String {
     }
 }
 
-/// Some bytes are others, or the end is missing.
+/// Corrupts some bytes, or truncates the text.
 fn spoilt(rng: &mut Rng, text: &str) -> String {
     let mut bytes = text.as_bytes().to_vec();
     for _ in 0..rng.range(1, 6) {
@@ -106,8 +106,8 @@ fn spoilt(rng: &mut Rng, text: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// News of a change that concerns something or nothing.
-fn news(rng: &mut Rng) -> String {
+/// A random CIB diff notification, which may or may not be relevant.
+fn diff_notification(rng: &mut Rng) -> String {
     let path = pick(
         rng,
         &[
@@ -138,14 +138,14 @@ fn noise(rng: &mut Rng, kit: &mut Kit) {
     match rng.below(20) {
         0..8 => {
             let text = random_message(rng, kit);
-            kit.hears(node, &text);
+            kit.receive(node, &text);
         }
         8..10 => {
             let text = random_message(rng, kit);
             let text = spoilt(rng, &text);
-            kit.hears(node, &text);
+            kit.receive(node, &text);
         }
-        10 => kit.event("cib_shm", &news(rng)),
+        10 => kit.event("cib_shm", &diff_notification(rng)),
         11 => {
             let (call, rc) = (rng.below(60), pick(rng, &[0, -62, -205]));
             let text = data(rng);
@@ -156,7 +156,7 @@ fn noise(rng: &mut Rng, kit: &mut Kit) {
         }
         12 => {
             let text = data(rng);
-            kit.scheduler_answers(&text);
+            kit.send_graph(&text);
         }
         13 => {
             let text = pick(
@@ -176,32 +176,37 @@ fn noise(rng: &mut Rng, kit: &mut Kit) {
                 kit.input(Input::Frame { conn, frame });
             }
         }
-        15 => kit.loses(pick(rng, &["pengine", "stonith-ng", "attrd"])),
-        16 => kit.goes(pick(rng, &[2, 3])),
-        17 => kit.comes(pick(rng, &[2, 3])),
+        15 => kit.disconnect(pick(rng, &["pengine", "stonith-ng", "attrd"])),
+        16 => kit.lose_node(pick(rng, &[2, 3])),
+        17 => kit.add_node(pick(rng, &[2, 3])),
         18 => {
             let day = 86_400_000_000_000;
             kit.now.wall.0 += pick(rng, &[day, -day, 400 * day, -4000 * day]);
         }
-        _ => kit.pass(rng.below(12)),
+        _ => kit.advance(rng.below(12)),
     }
 }
 
-/// A controller in one of its states.
+/// A controller in the state with this number.
 fn kit(state: u64) -> Kit {
     let mut kit = match state {
-        0 => Kit::begins(),
+        0 => Kit::starting(),
         1 | 2 => Kit::new(),
-        3 => Kit::follows(),
+        3 => Kit::member(),
         4 | 5 => fencing(),
-        _ => Kit::decides(),
+        _ => Kit::idle_dc(),
     };
     match state {
         2 => kit.core.fsm.raise(Signal::Elect("somebody wants it".into())),
-        5 => kit.hears(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", "")),
+        5 => {
+            kit.receive(
+                3,
+                &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""),
+            );
+        }
         6 => {
             kit.silent.insert(3);
-            kit.is_elected();
+            kit.win_election();
         }
         7 => {
             kit.scheduler_hangs = true;
@@ -218,22 +223,22 @@ fn kit(state: u64) -> Kit {
     kit
 }
 
-/// Everything is well again: it decides, and what it decides happens.
-fn decides_again(seed: u64, kit: &mut Kit) {
+/// Ends all faults, and checks that the controller becomes DC and executes a transition.
+fn assert_recovers_as_dc(seed: u64, kit: &mut Kit) {
     kit.silent.clear();
     kit.graphs.clear();
     kit.scheduler_hangs = false;
-    kit.cib_answers();
-    (1..=3).for_each(|node| kit.comes(node));
+    kit.release_cib_replies();
+    (1..=3).for_each(|node| kit.add_node(node));
     kit.core.on_view(true, 1_000_000);
-    kit.pass(5);
+    kit.advance(5);
     (1..100).for_each(|call| kit.event("stonith-ng", &fenced(call, 1)));
-    kit.pass(200);
+    kit.advance(200);
     if kit.exit.is_some() {
         return;
     }
-    kit.is_elected();
-    kit.pass(200);
+    kit.win_election();
+    kit.advance(200);
     assert_eq!(kit.state(), State::Idle, "seed {seed}");
     let before = kit.count("peer", &START);
     kit.plan(&plan(7000, &(fence("") + &start(2, 2, "1"))));
@@ -250,7 +255,7 @@ fn nothing_hostile_does_harm_in_any_state() {
         let mut kit = kit(seed % 10);
         for _ in 0..rng.range(5, 60) {
             noise(&mut rng, &mut kit);
-            // Node 3 is never said to be fenced by whom we asked.
+            // The fencer never confirms the requested fencing of node 3.
             let starts = kit.count("peer", &["lrm_invoke", "operation=\"start\"", "\"web2\""]);
             assert_eq!(starts, 0, "seed {seed}");
             if kit.exit.is_some() {
@@ -258,11 +263,11 @@ fn nothing_hostile_does_harm_in_any_state() {
             }
         }
         if matches!(kit.state(), State::Stopping(_)) && kit.exit.is_none() {
-            kit.pass(60);
+            kit.advance(60);
             assert!(kit.exit.is_some(), "seed {seed} does not end");
         }
         if kit.exit.is_none() && seed % 10 != 0 {
-            decides_again(seed, &mut kit);
+            assert_recovers_as_dc(seed, &mut kit);
             lived += 1;
         }
     }

@@ -1,4 +1,4 @@
-//! The daemons of its node, and its peers.
+//! A controller among mocks of its node's daemons and of its peers.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -72,15 +72,15 @@ pub(super) struct Kit {
     pub(super) core: Controller,
     pub(super) now: Now,
     conns: BTreeMap<Conn, String>,
-    /// What each service was asked, and what went to peers, in order.
-    pub(super) asked: Vec<(String, String)>,
-    /// Nodes that do not answer the one who decides.
+    /// The requests to each service and the messages to peers, in order.
+    pub(super) sent: Vec<(String, String)>,
+    /// The nodes that do not reply to the DC.
     pub(super) silent: BTreeSet<u32>,
-    /// The CIB manager does not answer what changes something.
+    /// The CIB manager does not reply to changes.
     pub(super) cib_hangs: bool,
-    /// It does not answer who asks for news.
-    pub(super) cib_is_deaf: bool,
-    /// What it answers the next times that a CIB is to go to all; then success.
+    /// The CIB manager does not reply to subscriptions.
+    pub(super) ignores_subscriptions: bool,
+    /// The return codes of the next CIB syncs. Later ones succeed.
     pub(super) syncs: VecDeque<i32>,
     held: Vec<(Conn, String)>,
     /// A service that cannot be reached.
@@ -89,9 +89,9 @@ pub(super) struct Kit {
     pub(super) scheduler_hangs: bool,
     /// The attribute manager does not acknowledge requests.
     pub(super) attrd_hangs: bool,
-    /// The scheduler's next graphs; without one nothing is to be done.
+    /// The scheduler's next graphs. After them, it returns empty ones.
     pub(super) graphs: VecDeque<String>,
-    /// What it was asked last.
+    /// The `reference` attribute of the latest scheduler request.
     pub(super) reference: String,
     pub(super) exit: Option<u8>,
     /// States of nodes in the CIB.
@@ -114,12 +114,12 @@ fn attr(text: &str, name: &str) -> Option<String> {
 }
 
 impl Kit {
-    /// A controller that has everything it needs and looks for one who decides.
+    /// A connected controller that is waiting for a DC.
     pub(super) fn new() -> Self {
-        let mut kit = Self::begins();
+        let mut kit = Self::starting();
         kit.core.on_joined(LocalNode { id: 1, name: "n1".into() });
         for node in 1..=3 {
-            kit.comes(node);
+            kit.add_node(node);
         }
         kit.core.on_view(true, 1);
         kit.run();
@@ -127,8 +127,8 @@ impl Kit {
         kit
     }
 
-    /// One that has not heard of the cluster yet.
-    pub(super) fn begins() -> Self {
+    /// A controller that has not joined the CPG group yet.
+    pub(super) fn starting() -> Self {
         let config = Config {
             cluster: messaging::cpg::Config {
                 kind: Some(Kind::CRMD),
@@ -154,10 +154,10 @@ impl Kit {
             core: Controller::new(config, Arc::new(Idle), Arc::new(Root)),
             now,
             conns: BTreeMap::new(),
-            asked: Vec::new(),
+            sent: Vec::new(),
             silent: BTreeSet::new(),
             cib_hangs: false,
-            cib_is_deaf: false,
+            ignores_subscriptions: false,
             syncs: VecDeque::new(),
             held: Vec::new(),
             absent: "",
@@ -178,33 +178,33 @@ impl Kit {
         kit
     }
 
-    /// One that decides and has nothing to do.
-    pub(super) fn decides() -> Self {
+    /// An idle DC.
+    pub(super) fn idle_dc() -> Self {
         let mut kit = Self::new();
-        kit.is_elected();
-        assert_eq!(kit.state(), State::Idle, "{:?}", kit.asked);
+        kit.win_election();
+        assert_eq!(kit.state(), State::Idle, "{:?}", kit.sent);
         kit
     }
 
-    /// One that follows node 2.
-    pub(super) fn follows() -> Self {
+    /// A controller that has joined node 2 as its DC.
+    pub(super) fn member() -> Self {
         let mut kit = Self::new();
         let head =
             "crm_sys_to=\"crmd\" crm_sys_from=\"dc\" join_id=\"7\" crm_feature_set=\"3.19.6\"";
-        kit.hears(2, &message("join_offer", head, ""));
-        kit.hears(2, &message("join_ack_nack", &format!("{head} join_ack_nack=\"true\""), ""));
+        kit.receive(2, &message("join_offer", head, ""));
+        kit.receive(2, &message("join_ack_nack", &format!("{head} join_ack_nack=\"true\""), ""));
         assert_eq!(kit.state(), State::Member);
         kit
     }
 
-    pub(super) fn is_elected(&mut self) {
+    pub(super) fn win_election(&mut self) {
         self.core.fsm.enter(&mut self.core.rt, State::Election, "test");
         self.core.fsm.raise(Signal::ElectionWon);
         self.run();
     }
 
-    /// A node is there with its controller.
-    pub(super) fn comes(&mut self, node: u32) {
+    /// A node and its controller join the cluster.
+    pub(super) fn add_node(&mut self, node: u32) {
         let now = self.now;
         self.core.nodes.with_cache(|peers| {
             let key = peers.get(node, Some(&format!("n{node}")));
@@ -215,7 +215,7 @@ impl Kit {
     }
 
     /// A node is lost.
-    pub(super) fn goes(&mut self, node: u32) {
+    pub(super) fn lose_node(&mut self, node: u32) {
         let now = self.now;
         self.core.nodes.with_cache(|peers| {
             let key = peers.get(node, Some(&format!("n{node}")));
@@ -225,8 +225,8 @@ impl Kit {
         self.run();
     }
 
-    /// A node's controller ends, and the node stays.
-    pub(super) fn ends(&mut self, node: u32) {
+    /// A node's controller exits, and the node stays a member.
+    pub(super) fn exit_controller(&mut self, node: u32) {
         let now = self.now;
         self.core.nodes.with_cache(|peers| {
             let key = peers.get(node, Some(&format!("n{node}")));
@@ -238,8 +238,8 @@ impl Kit {
         self.run();
     }
 
-    /// Node 2 does not take action 1 of plan 50.
-    pub(super) fn declines(&mut self) {
+    /// Node 2 refuses action 1 of transition 50.
+    pub(super) fn refuse_action(&mut self) {
         let declined = format!(
             "<lrm_rsc_op operation_key='web1_start_0' on_node='n2' op-status='9' rc-code='1' \
              transition-key='1:50:0:{UUID}'/>"
@@ -249,7 +249,7 @@ impl Kit {
         self.run();
     }
 
-    /// The scheduler is to look again, and then says this.
+    /// Aborts the transition, and has the scheduler return this graph.
     pub(super) fn plan(&mut self, graph: &str) {
         self.graphs.push_back(graph.to_owned());
         self.core.abort(Abort::restart("Test"));
@@ -261,13 +261,13 @@ impl Kit {
         self.run();
     }
 
-    /// The controller has requests of its own that it handles.
+    /// Delivers an input without running the resulting outputs.
     fn feed(&mut self, input: Input<NoJob>) {
         Core::handle(&mut self.core, self.now, input);
     }
 
-    /// A message of a controller on a node.
-    pub(super) fn hears(&mut self, node: u32, text: &str) {
+    /// Delivers a message from a node's controller.
+    pub(super) fn receive(&mut self, node: u32, text: &str) {
         self.deliver(node, text);
         self.run();
     }
@@ -286,7 +286,7 @@ impl Kit {
         self.core.on_peer_message(&message);
     }
 
-    /// An event of the daemon that serves this.
+    /// Delivers an event from the daemon of this service.
     pub(super) fn event(&mut self, service: &str, text: &str) {
         let Some(conn) = self.conn(service) else { return };
         let frame = Codec::default().event(1, Flags::NONE, text.as_bytes()).expect("short");
@@ -297,16 +297,16 @@ impl Kit {
         self.conns.iter().rev().find(|(_, name)| *name == service).map(|(conn, _)| *conn)
     }
 
-    /// The daemon that serves this is gone.
-    pub(super) fn loses(&mut self, service: &str) {
+    /// Closes the connection to this service.
+    pub(super) fn disconnect(&mut self, service: &str) {
         if let Some(conn) = self.conn(service) {
             self.conns.remove(&conn);
             self.input(Input::Closed { conn, why: "it has ended".into() });
         }
     }
 
-    /// The CIB manager answers what it was asked meanwhile.
-    pub(super) fn cib_answers(&mut self) {
+    /// The CIB manager replies to the requests that it has held back.
+    pub(super) fn release_cib_replies(&mut self) {
         self.cib_hangs = false;
         for (conn, text) in std::mem::take(&mut self.held) {
             self.answer_cib(conn, &text);
@@ -314,8 +314,8 @@ impl Kit {
         self.run();
     }
 
-    /// The scheduler answers what it was asked last.
-    pub(super) fn scheduler_answers(&mut self, graph: &str) {
+    /// The scheduler replies to its latest request.
+    pub(super) fn send_graph(&mut self, graph: &str) {
         let reference = &self.reference;
         let reply = format!(
             "<create_reply_adv t=\"pengine\" subt=\"response\" reference=\"{reference}\" \
@@ -325,8 +325,8 @@ impl Kit {
         self.event("pengine", &reply);
     }
 
-    /// Lets time pass.
-    pub(super) fn pass(&mut self, seconds: u64) {
+    /// Advances the clock.
+    pub(super) fn advance(&mut self, seconds: u64) {
         let end = self.now.mono + Duration::from_secs(seconds);
         for _ in 0..100_000 {
             let Some(due) = self.core.poll_timeout().filter(|due| *due <= end) else { break };
@@ -341,12 +341,12 @@ impl Kit {
         self.core.rt.set_now(self.now);
     }
 
-    /// How often a service, or a peer (`peer`), was asked something with all these words.
+    /// How many requests to a service, or to peers (`peer`), contain all these strings.
     pub(super) fn count(&self, service: &str, words: &[&str]) -> usize {
         let has = |(to, text): &&(String, String)| {
             to == service && words.iter().all(|word| text.contains(word))
         };
-        self.asked.iter().filter(has).count()
+        self.sent.iter().filter(has).count()
     }
 
     pub(super) fn state(&self) -> State {
@@ -372,15 +372,15 @@ impl Kit {
         self.core.nodes.roster().get(node).join
     }
 
-    /// Whether an action of the present plan has begun and not ended.
-    pub(super) fn is_under_way(&self, id: u32) -> bool {
+    /// Whether an action of the current transition is pending.
+    pub(super) fn is_action_pending(&self, id: u32) -> bool {
         let walk = self.core.transition.walk().expect("there is a plan");
         walk.is_under_way(walk.find(id).expect("it is in the plan"))
     }
 
-    /// Does what the controller wants until it wants nothing more.
+    /// Performs the controller's outputs until none is left.
     pub(super) fn run(&mut self) {
-        // Whatever was changed from outside has consequences.
+        // Let the controller react to what the test has changed directly.
         self.feed(Input::Reload);
         for _ in 0..100_000 {
             if let Some(output) = self.core.poll_output() {
@@ -389,11 +389,11 @@ impl Kit {
                 return;
             } else {
                 let (to, text) = self.core.nodes.sent.remove(0);
-                self.spread(&to, &text);
+                self.send_to_peers(&to, &text);
                 self.feed(Input::Reload);
             }
         }
-        panic!("it never ends: {:?}", &self.asked[self.asked.len() - 5..]);
+        panic!("it never ends: {:?}", &self.sent[self.sent.len() - 5..]);
     }
 
     fn perform(&mut self, output: Output<NoJob>) {
@@ -408,19 +408,19 @@ impl Kit {
             }
             Output::Dial { conn, host, port, .. } => {
                 self.conns.insert(conn, "remote".into());
-                self.asked.push(("dial".into(), format!("{host}:{port}")));
+                self.sent.push(("dial".into(), format!("{host}:{port}")));
             }
             Output::Frame { conn, frame } if self.conn("remote") == Some(conn) => {
-                self.asked.push(("remote".into(), String::from_utf8(frame.body).expect("text")));
+                self.sent.push(("remote".into(), String::from_utf8(frame.body).expect("text")));
             }
             Output::Frame { conn, frame } if self.conn("cpg") == Some(conn) => {
-                self.asked.push(("cpg".into(), String::from_utf8_lossy(&frame.body).into_owned()));
+                self.sent.push(("cpg".into(), String::from_utf8_lossy(&frame.body).into_owned()));
             }
             Output::Frame { conn, frame } => {
                 let read = Codec::default().read(&frame).expect("it is well made");
                 let text = String::from_utf8(read.text).expect("it is text");
                 let service = self.conns.get(&conn).cloned().unwrap_or_default();
-                self.asked.push((service.clone(), text.clone()));
+                self.sent.push((service.clone(), text.clone()));
                 self.serve(&service, conn, read.id, &text);
             }
             Output::Close { conn, .. } => {
@@ -431,8 +431,8 @@ impl Kit {
                 self.feed(Input::Child { child: spawn.child, event });
             }
             Output::Exit { code } => self.exit = Some(code),
-            Output::Log { text, .. } => self.asked.push(("log".into(), text)),
-            Output::Persist { name, .. } => self.asked.push(("disk".into(), name)),
+            Output::Log { text, .. } => self.sent.push(("log".into(), text)),
+            Output::Persist { name, .. } => self.sent.push(("disk".into(), name)),
             _ => {}
         }
     }
@@ -442,7 +442,7 @@ impl Kit {
         self.feed(Input::Frame { conn, frame });
     }
 
-    fn tell(&mut self, conn: Conn, text: &str) {
+    fn send_event(&mut self, conn: Conn, text: &str) {
         let frame = Codec::default().event(1, Flags::NONE, text.as_bytes()).expect("short");
         self.feed(Input::Frame { conn, frame });
     }
@@ -451,7 +451,7 @@ impl Kit {
         match service {
             "cib_shm" => match attr(text, "cib_op").unwrap_or_default().as_str() {
                 "register" => self.respond(conn, id, "<reg cib_clientid=\"me\"/>"),
-                "cib_notify" if self.cib_is_deaf => {}
+                "cib_notify" if self.ignores_subscriptions => {}
                 "cib_notify" => self.respond(conn, id, "<ack status=\"0\"/>"),
                 "cib_query" => self.answer_cib(conn, text),
                 _ if self.cib_hangs => self.held.push((conn, text.to_owned())),
@@ -477,7 +477,7 @@ impl Kit {
                 self.plans += 1;
                 if !self.scheduler_hangs {
                     let graph = self.graphs.pop_front().unwrap_or_else(|| plan(self.plans, ""));
-                    self.scheduler_answers(&graph);
+                    self.send_graph(&graph);
                 }
             }
             _ => {}
@@ -505,12 +505,12 @@ impl Kit {
             "<cib-reply t=\"cib\" cib_callid=\"{call}\" cib_rc=\"{rc}\"><cib_calldata>{data}\
              </cib_calldata></cib-reply>"
         );
-        self.tell(conn, &reply);
+        self.send_event(conn, &reply);
     }
 
-    /// What goes to all comes back, too; peers answer the one who decides.
-    fn spread(&mut self, to: &Destination, text: &str) {
-        self.asked.push(("peer".into(), text.to_owned()));
+    /// A broadcast is delivered to its sender too, and peers reply to the DC.
+    fn send_to_peers(&mut self, to: &Destination, text: &str) {
+        self.sent.push(("peer".into(), text.to_owned()));
         let to = match to {
             Destination::All => return self.deliver(1, text),
             Destination::Node { node, .. } => *node,
@@ -536,7 +536,7 @@ impl Kit {
     }
 }
 
-/// A request of a peer.
+/// A request from a peer.
 pub(super) fn message(task: &str, head: &str, data: &str) -> String {
     let text = format!(
         "<create_request_adv t=\"crmd\" version=\"3.19.6\" subt=\"request\" reference=\"r\" \
@@ -546,7 +546,7 @@ pub(super) fn message(task: &str, head: &str, data: &str) -> String {
     text
 }
 
-/// The answer to an offer, with the version of a CIB from `admin_epoch` on.
+/// The reply to an offer. `version` is the CIB's version, starting with the value of `admin_epoch`.
 pub(super) fn join_request(join: &str, version: &str) -> String {
     let tuple =
         format!("<generation_tuple admin_epoch=\"{version}\" validate-with=\"pacemaker-3.9\"/>");

@@ -1,4 +1,4 @@
-//! The feature set that a cluster speaks.
+//! The cluster's feature set.
 
 use super::kit::{Kit, message};
 use crate::nodes::JoinPhase;
@@ -9,34 +9,34 @@ fn the_feature_set_is_raised_when_all_nodes_can_follow() {
     let written = ["cib_modify", "crm_feature_set=\"3.19.6\""];
     let refused = |kit: &Kit, why: &str| kit.count("peer", &["raise_feature_set", "refused=", why]);
 
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
     let writes = kit.count("cib_shm", &written);
-    kit.goes(3);
-    kit.hears(2, &wish);
-    assert_eq!(refused(&kit, "n3 has not joined the cluster"), 1, "{:?}", kit.asked.last());
+    kit.lose_node(3);
+    kit.receive(2, &wish);
+    assert_eq!(refused(&kit, "n3 has not joined the cluster"), 1, "{:?}", kit.sent.last());
 
-    kit.comes(3);
-    kit.hears(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""));
+    kit.add_node(3);
+    kit.receive(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""));
     assert_eq!(kit.join_of(3), JoinPhase::Confirmed);
     kit.core.nodes.roster_mut().set_max_feature_set(3, Some(pcmk_types::FeatureSet::LOWEST));
-    kit.hears(2, &wish);
+    kit.receive(2, &wish);
     assert_eq!(refused(&kit, "n3 supports only feature set 3.16.1"), 1);
     assert_eq!(kit.count("cib_shm", &written), writes);
 
     kit.core.nodes.roster_mut().set_max_feature_set(3, Some(pcmk_types::FeatureSet::HIGHEST));
-    kit.hears(2, &wish);
+    kit.receive(2, &wish);
     assert_eq!(kit.count("cib_shm", &written), writes + 1);
     assert_eq!(kit.count("peer", &["raise_feature_set", "level=\"3.19.6\""]), 1);
 }
 
 #[test]
 fn the_log_names_who_is_too_old_to_join() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let announce = message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", "");
-    kit.hears(3, &announce);
+    kit.receive(3, &announce);
     assert_eq!(kit.count("log", &["cannot join"]), 0);
-    kit.hears(3, &announce.replace("version=\"3.19.6\"", "version=\"3.16.1\""));
+    kit.receive(3, &announce.replace("version=\"3.19.6\"", "version=\"3.16.1\""));
     assert_eq!(kit.count("log", &["n3 cannot join", "3.16.1", "Upgrade the node"]), 1);
 }
 
@@ -47,7 +47,7 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
          <change-list><change-attr name=\"crm_feature_set\" operation=\"set\" value=\"3.19.6\"/>\
          </change-list><change-result><cib crm_feature_set=\"3.19.6\"/></change-result></change>\
          </diff></cib_update_result></notify>";
-    for mut kit in [Kit::decides(), Kit::follows()] {
+    for mut kit in [Kit::idle_dc(), Kit::member()] {
         let offers = kit.count("peer", &["join_offer"]);
         kit.event("cib_shm", news);
         assert_eq!(kit.count("peer", &["join_offer"]), offers, "nothing is new");
@@ -57,8 +57,8 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
         let asked = if kit.core.fsm.is_dc() { 3 } else { 0 };
         assert_eq!(kit.count("peer", &["join_offer"]), offers + asked);
     }
-    // Somebody has written it by hand, and one node would be locked out.
-    let mut kit = Kit::decides();
+    // An administrator has raised it manually, which would lock out one node.
+    let mut kit = Kit::idle_dc();
     kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
     kit.core.nodes.roster_mut().set_max_feature_set(3, Some(pcmk_types::FeatureSet::LOWEST));
     kit.event("cib_shm", news);
@@ -70,9 +70,9 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
 fn a_named_feature_set_must_be_supported_by_every_node() {
     let raise = |kit: &mut Kit, level: &str| {
         let attributes = format!("crm_sys_to=\"dc\" crm_sys_from=\"client\" level=\"{level}\"");
-        kit.hears(2, &message("raise_feature_set_to", &attributes, ""));
+        kit.receive(2, &message("raise_feature_set_to", &attributes, ""));
     };
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     for (level, reason) in [
         ("3.16.1", "cannot be lowered"),
         ("3.21.0", "not a supported feature set"),

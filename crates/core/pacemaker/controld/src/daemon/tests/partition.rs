@@ -31,9 +31,9 @@ fn marked(kit: &Kit, options: &[(&str, &str)], n3_expected: &str) -> Vec<String>
 #[test]
 pub(super) fn a_dc_that_ignores_quorum_fences_a_down_node_that_it_never_saw() {
     let ignore = ("no-quorum-policy", "ignore");
-    let mut kit = Kit::decides();
-    kit.goes(2);
-    kit.goes(3);
+    let mut kit = Kit::idle_dc();
+    kit.lose_node(2);
+    kit.lose_node(3);
     assert_eq!(marked(&kit, &[ignore], "member"), [""; 0], "the partition has quorum");
     kit.core.on_view(false, 2);
     assert_eq!(marked(&kit, &[ignore], "member"), ["n4"], "the DC saw node 2 leave");
@@ -62,9 +62,9 @@ pub(super) fn a_failed_probe_starts_nothing_while_a_member_is_unknown() {
         (history(3, 1) + &history(2, 7), "start", true),
         (history(3, 1) + &history(1, 0) + unknown, "start", true),
     ] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         kit.states = states;
         kit.plan(&plan(50, &of_clone(&action(1, task, "id=\"web\"", 3, ""))));
-        assert_eq!(kit.is_under_way(1), begins, "{task}: {}", kit.states);
+        assert_eq!(kit.is_action_pending(1), begins, "{task}: {}", kit.states);
     }
 }

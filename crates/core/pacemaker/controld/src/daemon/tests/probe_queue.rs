@@ -8,7 +8,7 @@ fn probing(supporters: &[u32], settings: &str) -> Kit {
 }
 
 fn probing_beside(others: &str, supporters: &[u32], settings: &str) -> Kit {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     for node in supporters {
         kit.core.nodes.roster_mut().set_queues_probes(*node, true);
     }
@@ -23,7 +23,7 @@ fn probing_beside(others: &str, supporters: &[u32], settings: &str) -> Kit {
 
 /// The probes that the DC waits for, and those that the node is working on.
 fn counts(kit: &mut Kit) -> (usize, usize) {
-    ((1..=40).filter(|id| kit.is_under_way(*id)).count(), kit.core.executors.pending_actions())
+    ((1..=40).filter(|id| kit.is_action_pending(*id)).count(), kit.core.executors.pending_actions())
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn the_start_of_a_probed_resource_prevents_no_batch() {
 #[test]
 fn probes_that_wait_too_long_are_returned_without_an_abort() {
     let mut kit = probing(&[2, 3], "");
-    kit.pass(4);
+    kit.advance(4);
     assert_eq!(counts(&mut kit), (4, 4));
     let first = kit.core.transition.find(1).unwrap();
     kit.core.transition.confirm(first, false);
@@ -88,7 +88,7 @@ fn a_return_for_another_transition_is_ignored() {
     let mut kit = probing(&[2, 3], "");
     let list =
         format!("<probes><probe transition-key='9:49:0:{}'/></probes>", kit.core.transition.uuid());
-    kit.hears(2, &message("return_probes", "crm_sys_to='crmd' crm_sys_from='crmd'", &list));
+    kit.receive(2, &message("return_probes", "crm_sys_to='crmd' crm_sys_from='crmd'", &list));
     assert_eq!(counts(&mut kit), (32, 4));
 }
 
@@ -98,11 +98,11 @@ fn a_monitor_waits_until_its_nodes_probes_are_initiated() {
         .replace("<attributes", "<attributes CRM_meta_interval='5000'");
     let mut kit =
         probing_beside(&monitor.replace("<synapse", "<synapse priority='9'"), &[2, 3], "");
-    assert!(!kit.is_under_way(41));
+    assert!(!kit.is_action_pending(41));
     for id in 1..=40 {
         let index = kit.core.transition.find(id).unwrap();
         kit.core.transition.confirm(index, false);
         kit.run();
     }
-    assert!(kit.is_under_way(41));
+    assert!(kit.is_action_pending(41));
 }

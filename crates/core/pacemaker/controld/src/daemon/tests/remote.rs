@@ -40,7 +40,7 @@ fn invoke(kit: &mut Kit, task: &str, place: &str, primitive: &str, attributes: &
          </rsc_op>"
     );
     let head = "crm_sys_to='lrmd' crm_sys_from='tengine' crm_host_to='n1'";
-    kit.hears(2, &message("lrm_invoke", head, &action));
+    kit.receive(2, &message("lrm_invoke", head, &action));
 }
 
 fn on_connection(kit: &mut Kit, task: &str, attributes: &str) {
@@ -63,7 +63,7 @@ fn notify(kit: &mut Kit, operation: &str, more: &str) {
 
 /// Replies to the latest request on the stream.
 fn reply(kit: &mut Kit, attributes: &str) {
-    let (_, text) = kit.asked.iter().rfind(|(to, _)| to == "remote").expect("a request");
+    let (_, text) = kit.sent.iter().rfind(|(to, _)| to == "remote").expect("a request");
     let request = Document::parse(text.as_bytes()).expect("XML");
     let id = request.root().attr("lrmd_remote_msg_id").expect("an ID");
     let head = format!("lrmd_remote_msg_type='reply' lrmd_remote_msg_id='{id}'");
@@ -78,12 +78,12 @@ fn connect(kit: &mut Kit, task: &str, greeting: &str) {
 }
 
 fn monitored() -> Kit {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     connect(&mut kit, "start", "");
     on_connection(&mut kit, "monitor", "CRM_meta_interval='10000'");
     notify(&mut kit, "lrmd_rsc_poke", "");
     assert_eq!(kit.count("cib_shm", &["id=\"far_monitor_10000\"", "rc-code=\"0\""]), 1);
-    kit.asked.clear();
+    kit.sent.clear();
     kit
 }
 
@@ -112,21 +112,21 @@ fn results(kit: &Kit, key: &str, rc: i32, status: i32) -> usize {
 
 #[test]
 fn a_start_erases_the_history_and_a_stop_keeps_it() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     on_connection(&mut kit, "monitor", "");
     assert_eq!(results(&kit, "far_monitor_0", 7, 0), 1);
     connect(&mut kit, "start", "node_start_state='standby'");
     assert_eq!(kit.count("dial", &["192.0.2.7:3121"]), 1);
     assert_eq!(kit.count("lrmd", &["lrmd_rsc_exec"]) + kit.count("lrmd", &["rsc_register"]), 0);
     let position = |kit: &Kit, word: &str| {
-        kit.asked.iter().rposition(|(to, text)| to == "cib_shm" && text.contains(word)).expect(word)
+        kit.sent.iter().rposition(|(to, text)| to == "cib_shm" && text.contains(word)).expect(word)
     };
     for earlier in [ENTRIES, ATTRIBUTES, "node_fenced=\"0\"", "nodes-far-standby"] {
         assert!(position(&kit, earlier) < position(&kit, "far_start_0"), "{earlier}");
     }
     assert_eq!(results(&kit, "far_start_0", 0, 0), 1);
     assert_eq!(kit.count("peer", &["remote_state", "connection_host=\"n1\""]), 1);
-    kit.asked.clear();
+    kit.sent.clear();
     on_connection(&mut kit, "stop", "");
     assert_eq!((results(&kit, "far_stop_0", 0, 0), kit.conn("remote")), (1, None));
     assert_eq!(kit.count("attrd", &["peer-remove", "far"]), 1);
@@ -139,11 +139,11 @@ fn a_start_is_retried_until_its_timeout_but_not_with_a_wrong_key() {
     for (error, dials, rc, status) in
         [(DialError::Unreachable, 18, 1, 2), (DialError::Rejected, 1, 2, 4)]
     {
-        let mut kit = Kit::follows();
+        let mut kit = Kit::member();
         on_connection(&mut kit, "start", "port='99'");
         while let Some(conn) = kit.conn("remote") {
             kit.input(Input::DialFailed { conn, error, why: "no".into() });
-            kit.pass(1);
+            kit.advance(1);
         }
         assert_eq!(kit.count("dial", &["far:99"]), dials);
         assert_eq!(results(&kit, "far_start_0", rc, status), 1);
@@ -153,16 +153,16 @@ fn a_start_is_retried_until_its_timeout_but_not_with_a_wrong_key() {
 
 #[test]
 fn a_node_that_never_answers_the_registration_fails_the_start_in_time() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     on_connection(&mut kit, "start", "");
     kit.input(Input::Dialed { conn: kit.conn("remote").expect("a dial") });
-    kit.pass(21);
+    kit.advance(21);
     assert_eq!((results(&kit, "far_start_0", 1, 2), kit.conn("remote")), (1, None));
 }
 
 #[test]
 fn a_connection_cannot_have_the_name_of_a_cluster_node() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     invoke(&mut kit, "start", "on_node='n1'", "id='N2' provider='pacemaker' type='remote'", "");
     assert_eq!((results(&kit, "N2_start_0", 6, 0), kit.conn("remote")), (1, None));
 }
@@ -178,14 +178,14 @@ fn an_action_runs_on_the_remote_node_and_is_recorded_there() {
 
 #[test]
 fn an_action_for_an_unconnected_node_fails_and_does_not_run_here() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     on_far(&mut kit, "stop", "");
     assert_eq!((results(&kit, "web_stop_0", 1, 8), kit.count("lrmd", &["web"])), (1, 0));
 }
 
 #[test]
 fn a_cancel_on_an_unconnected_node_succeeds_and_deletes_the_entry() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     on_far(&mut kit, "cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
     assert_eq!(kit.count("cib_shm", &["cib_delete", "web_monitor_10000"]), 1);
     assert_eq!(kit.count("peer", &["web_monitor_10000", "rc-code=\"0\""]), 1);
@@ -195,8 +195,8 @@ fn a_cancel_on_an_unconnected_node_succeeds_and_deletes_the_entry() {
 fn a_lost_or_frozen_node_fails_the_monitor() {
     let faults: [fn(&mut Kit); 5] = [
         |kit| kit.event("stonith-ng", &notice("FAR", 0).replace("_fence", "_disconnect")),
-        |kit| kit.loses("remote"),
-        |kit| kit.pass(31),
+        |kit| kit.disconnect("remote"),
+        |kit| kit.advance(31),
         |kit| say(kit, "<half"),
         |kit| kit.event("stonith-ng", &notice("FAR", 0)),
     ];
@@ -214,9 +214,9 @@ fn the_failure_of_a_lost_connection_is_cleared_only_after_its_stop() {
     let clear = "<crm_event on_node='n1'><primitive id='far'/></crm_event>";
     let clear = message("clear_failcount", "crm_sys_to='crmd' crm_sys_from='tengine'", clear);
     let mut kit = monitored();
-    kit.loses("remote");
+    kit.disconnect("remote");
     for deletions in [0, 1] {
-        kit.hears(2, &clear);
+        kit.receive(2, &clear);
         assert_eq!(kit.count("cib_shm", &["cib_delete", "far_last_failure_0"]), deletions);
         on_connection(&mut kit, "stop", "");
     }
@@ -224,9 +224,9 @@ fn the_failure_of_a_lost_connection_is_cleared_only_after_its_stop() {
 
 #[test]
 fn fencing_fails_a_connection_once_with_or_without_a_monitor() {
-    let mut unmonitored = Kit::follows();
+    let mut unmonitored = Kit::member();
     connect(&mut unmonitored, "start", "");
-    unmonitored.loses("remote");
+    unmonitored.disconnect("remote");
     for (mut kit, key) in [(unmonitored, "far_asyncmon_0"), (monitored(), "far_monitor_10000")] {
         (0..2).for_each(|_| kit.event("stonith-ng", &notice("Far", 0)));
         assert_eq!(kit.count("cib_shm", &["far_last_failure_0"]), 1);
@@ -237,11 +237,11 @@ fn fencing_fails_a_connection_once_with_or_without_a_monitor() {
 #[test]
 fn the_node_is_told_whether_the_cib_manager_serves_schemas() {
     for (rc, version) in [(0, "1.2"), (-71, "1.2"), (-22, "1.1")] {
-        let mut kit = Kit::follows();
+        let mut kit = Kit::member();
         kit.cib_hangs = true;
         on_connection(&mut kit, "monitor", "");
         let (_, text) =
-            kit.asked.iter().find(|(_, text)| text.contains("cib_schemas")).expect("one");
+            kit.sent.iter().find(|(_, text)| text.contains("cib_schemas")).expect("one");
         let request = Document::parse(text.as_bytes()).expect("XML");
         let call = request.root().attr("cib_callid").expect("an ID");
         kit.event("cib_shm", &format!("<cib-reply t='cib' cib_callid='{call}' cib_rc='{rc}'/>"));
@@ -255,14 +255,14 @@ fn a_healthy_monitor_reports_once_and_survives_a_migration_attempt() {
     let mut kit = monitored();
     on_connection(&mut kit, "migrate_to", "");
     for _ in 0..3 {
-        kit.pass(10);
+        kit.advance(10);
         notify(&mut kit, "lrmd_rsc_poke", "");
     }
     assert_eq!((kit.count("remote", &["poke"]), kit.count("cib_shm", &["far_monitor"])), (3, 0));
     on_connection(&mut kit, "stop", "");
-    kit.pass(9);
+    kit.advance(9);
     assert_eq!(results(&kit, "far_stop_0", 0, 0), 0);
-    kit.pass(2);
+    kit.advance(2);
     assert_eq!((results(&kit, "far_stop_0", 0, 0), kit.count("peer", &["remote_state"])), (1, 1));
 }
 
@@ -270,7 +270,7 @@ fn a_healthy_monitor_reports_once_and_survives_a_migration_attempt() {
 fn an_unanswered_request_ends_the_connection() {
     let mut kit = monitored();
     on_far(&mut kit, "start", "");
-    kit.pass(11);
+    kit.advance(11);
     assert_eq!(results(&kit, "web_start_0", 1, 8), 1);
     assert_eq!(kit.count("cib_shm", &MONITOR_FAILED), 1);
 }
@@ -283,7 +283,7 @@ fn a_loss_fails_pending_actions_but_not_established_monitors() {
         if interval_ms > 0 {
             complete(&mut kit, task, interval_ms);
         }
-        kit.loses("remote");
+        kit.disconnect("remote");
         assert_eq!(kit.count("cib_shm", &["web_last_failure_0"]), failures);
     }
 }
@@ -326,16 +326,16 @@ fn a_takeover_that_the_node_has_not_reported_forces_probes() {
 
 #[test]
 fn nothing_starts_while_a_connection_is_probed() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let probe = super::kit::action(1, "monitor", "id=\"far\"", 2, "");
     let probe = probe.replace("heartbeat", "pacemaker").replace("Dummy", "remote");
     kit.plan(&super::kit::plan(50, &(probe + &super::kit::start(2, 2, ""))));
-    assert!(kit.is_under_way(1) && !kit.is_under_way(2));
+    assert!(kit.is_action_pending(1) && !kit.is_action_pending(2));
 }
 
 #[test]
 fn a_migration_keeps_history_and_attributes() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     connect(&mut kit, "migrate_from", "");
     assert_eq!(results(&kit, "far_migrate_from_0", 0, 0), 1);
     assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), 0);
@@ -343,26 +343,26 @@ fn a_migration_keeps_history_and_attributes() {
 
 #[test]
 fn a_join_erases_the_entries_that_an_earlier_host_has_written() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     connect(&mut kit, "migrate_from", "");
     let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
-    kit.hears(2, &message("join_offer", head, ""));
-    kit.hears(2, &message("join_ack_nack", &format!("{head} join_ack_nack='true'"), ""));
+    kit.receive(2, &message("join_offer", head, ""));
+    kit.receive(2, &message("join_ack_nack", &format!("{head} join_ack_nack='true'"), ""));
     assert_eq!(kit.count("cib_shm", &["cib_delete", ENTRIES]), 1);
 }
 
 #[test]
 fn the_new_host_probes_if_the_old_hosts_controller_has_restarted_since_it_connected() {
     for (is_restart_later, erasures) in [(true, 1), (false, 0)] {
-        let mut kit = Kit::follows();
+        let mut kit = Kit::member();
         for is_restart in [!is_restart_later, is_restart_later] {
             if is_restart {
-                kit.ends(3);
-                kit.comes(3);
+                kit.exit_controller(3);
+                kit.add_node(3);
             } else {
                 announce(&mut kit, true);
             }
-            kit.pass(1);
+            kit.advance(1);
         }
         connect(&mut kit, "migrate_from", "");
         assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), erasures);
@@ -372,9 +372,9 @@ fn the_new_host_probes_if_the_old_hosts_controller_has_restarted_since_it_connec
 #[test]
 fn the_new_host_probes_a_node_whose_executor_is_younger_than_the_old_connection() {
     for (greeting, erasures) in [("uptime='60'", 0), ("uptime='5'", 1), ("", 0)] {
-        let mut kit = Kit::follows();
+        let mut kit = Kit::member();
         announce(&mut kit, true);
-        kit.pass(60);
+        kit.advance(60);
         connect(&mut kit, "migrate_from", greeting);
         assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), erasures, "{greeting}");
     }
@@ -385,16 +385,16 @@ fn announce(kit: &mut Kit, is_up: bool) {
     let head = format!(
         "crm_sys_to='crmd' crm_sys_from='crmd' id='far' in_ccm='{is_up}' connection_host='n3'"
     );
-    kit.hears(3, &message("remote_state", &head, ""));
+    kit.receive(3, &message("remote_state", &head, ""));
 }
 
 #[test]
 fn attributes_survive_the_loss_of_the_host_but_not_a_reboot() {
     for (greeting, deletions) in [("uptime='500'", 0), ("uptime='5'", 1), ("", 1)] {
-        let mut kit = Kit::follows();
+        let mut kit = Kit::member();
         announce(&mut kit, true);
-        kit.goes(3);
-        kit.pass(60);
+        kit.lose_node(3);
+        kit.advance(60);
         connect(&mut kit, "start", greeting);
         assert_eq!(kit.count("cib_shm", &[ATTRIBUTES]), deletions, "{greeting}");
         assert_eq!(kit.count("attrd", &["peer-remove"]), deletions, "{greeting}");
@@ -405,7 +405,7 @@ fn attributes_survive_the_loss_of_the_host_but_not_a_reboot() {
 fn a_cleanup_leaves_the_connection_open() {
     let mut kit = monitored();
     let head = "crm_sys_to='crmd' crm_sys_from='tool' crm_host_to='n1'";
-    kit.hears(
+    kit.receive(
         2,
         &message("lrm_delete", head, "<rsc_op on_node='n1'><primitive id='far'/></rsc_op>"),
     );
@@ -424,11 +424,11 @@ fn a_shutdown_is_acknowledged_unless_the_node_is_unmanaged() {
     assert_eq!(kit.count("remote", &["shutdown_ack"]), 1);
     let list = "<pseudo_event><maintenance><node id='far' node_in_maintenance='1'/></maintenance>\
                 </pseudo_event>";
-    kit.hears(2, &message("maintenance_nodes", "crm_sys_to='crmd' crm_sys_from='tengine'", list));
+    kit.receive(2, &message("maintenance_nodes", "crm_sys_to='crmd' crm_sys_from='tengine'", list));
     assert_eq!(kit.count("cib_shm", &["node_in_maintenance=\"1\""]), 1);
     say(&mut kit, request);
     assert_eq!(kit.count("remote", &["shutdown_nack"]), 1);
-    kit.loses("remote");
+    kit.disconnect("remote");
     assert_eq!((results(&kit, "far_stop_0", 0, 0), kit.count("cib_shm", &MONITOR_FAILED)), (1, 0));
 }
 
@@ -437,7 +437,7 @@ fn the_controller_waits_for_actions_on_remote_nodes_before_it_leaves() {
     let mut kit = monitored();
     begin(&mut kit, "stop", "");
     kit.input(Input::Stop);
-    kit.hears(2, &message("do_shutdown", "crm_sys_to='crmd' crm_sys_from='tengine'", ""));
+    kit.receive(2, &message("do_shutdown", "crm_sys_to='crmd' crm_sys_from='tengine'", ""));
     let stopping = |step| crate::fsm::State::Stopping(step);
     assert_eq!(kit.state(), stopping(crate::fsm::Stopping::Resources));
     complete(&mut kit, "stop", 0);
@@ -447,7 +447,7 @@ fn the_controller_waits_for_actions_on_remote_nodes_before_it_leaves() {
 #[test]
 fn the_watchdog_is_checked_at_the_connection() {
     for (list, checks) in [("n2 FAR", 1), ("n2", 0), ("", 1)] {
-        let mut kit = Kit::follows();
+        let mut kit = Kit::member();
         let core = &mut kit.core;
         core.watchdog.on_reply(&mut core.rt, &core.options, "n1", Some(list));
         core.options.watchdog_timeout = Some("10s".into());
@@ -457,10 +457,10 @@ fn the_watchdog_is_checked_at_the_connection() {
 }
 
 fn dc_with_far() -> Kit {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.states = "<node_state id='far' uname='far' remote_node='true' in_ccm='true'/>".into();
     kit.plan(&plan(40, ""));
-    kit.asked.clear();
+    kit.sent.clear();
     kit
 }
 
@@ -493,7 +493,7 @@ fn the_dc_fails_the_actions_of_a_node_that_goes_down() {
     let start = "<rsc_op id='1' operation='start' operation_key='web_start_0' on_node='far' \
                  on_node_uuid='far' router_node='n3'><primitive id='web'/><attributes/></rsc_op>";
     kit.plan(&plan(50, &synapse(start)));
-    assert!(kit.is_under_way(1));
+    assert!(kit.is_action_pending(1));
     announce(&mut kit, false);
     assert_eq!(kit.count("log", &["web_start_0", "which is offline"]), 1);
 }
@@ -502,6 +502,6 @@ fn the_dc_fails_the_actions_of_a_node_that_goes_down() {
 fn a_remote_node_holds_back_no_promotion_and_is_in_join_results() {
     let mut kit = dc_with_far();
     assert!(!kit.core.transition.has_holds());
-    kit.is_elected();
+    kit.win_election();
     assert_eq!(kit.count("peer", &["join_ack_nack", "<node id=\"far\" node_state=\"member\""]), 3);
 }

@@ -11,10 +11,10 @@ fn first(task: &str, meta: &str) -> String {
 }
 
 fn executing(synapses: &str) -> Kit {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, synapses));
-    assert!(kit.is_under_way(1));
-    kit.asked.clear();
+    assert!(kit.is_action_pending(1));
+    kit.sent.clear();
     kit
 }
 
@@ -64,7 +64,7 @@ fn a_migration_is_announced_only_to_a_target_that_keeps_claims() {
     let arrival = action(2, "migrate_from", "id=\"web1\"", 3, "1");
     let arrival = arrival.replace("<attributes", "<attributes CRM_meta_migrate_source='n2'");
     for keeps_claims in [false, true] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         kit.core.nodes.roster_mut().set_reconciles(3, keeps_claims);
         kit.plan(&plan(50, &(first("migrate_to", "") + &arrival)));
         assert_eq!(kit.count("peer", &["migrate_from"]), usize::from(keeps_claims));
@@ -88,7 +88,7 @@ fn an_abort_does_not_skip_the_rest_of_a_migration() {
         assert_eq!(kit.count("peer", &["migrate_from"]), arrivals);
         if arrivals > 0 {
             report(&mut kit, 2, "migrate_from_0", ExecStatus::Done, ocf::OK);
-            assert!(kit.is_under_way(4), "the stop on the source");
+            assert!(kit.is_action_pending(4), "the stop on the source");
         }
     }
 }
@@ -128,7 +128,7 @@ pub(super) fn a_monitor_of_an_earlier_dc_can_be_cancelled() {
 
 #[test]
 pub(super) fn independent_actions_continue_after_the_last_failed_fencing() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &fence("")));
     for attempt in 2..=10 {
         let others = start(2, 2, "1") + &action(3, "stop", "id='web3'", 2, "") + &start(4, 2, "3");
@@ -145,7 +145,7 @@ pub(super) fn independent_actions_continue_after_the_last_failed_fencing() {
     kit.core.results().on_entry(entry.root(), Some("2"));
     kit.run();
     assert_eq!(kit.count("log", &["Too many failures"]), 1);
-    assert_eq!((kit.is_under_way(2), kit.is_under_way(4)), (false, true));
+    assert_eq!((kit.is_action_pending(2), kit.is_action_pending(4)), (false, true));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Nodes get back into the cluster, whatever came in their way.
+//! Nodes rejoin the cluster after failures during their join.
 
 use sansio::edge::Input;
 
@@ -8,25 +8,25 @@ use crate::fsm::{Signal, State};
 use crate::nodes::JoinPhase;
 use crate::runtime::{Exit, Timer};
 
-/// Node 2 has the best CIB, and the CIB manager answers so when it is to go to all.
+/// Node 2 has the newest CIB, and the CIB manager answers the sync with `rc`.
 fn after_a_sync(rc: i32) -> Kit {
     let mut kit = Kit::new();
     kit.silent.insert(2);
-    kit.is_elected();
+    kit.win_election();
     kit.silent.clear();
     kit.syncs.push_back(rc);
-    kit.hears(
+    kit.receive(
         2,
         &join_request(&kit.core.round.id().to_string(), "0\" epoch=\"9\" num_updates=\"1"),
     );
-    kit.pass(2);
+    kit.advance(2);
     kit
 }
 
 /// The DC waits one second for a respawned controller.
 #[test]
 fn a_cib_manager_that_starts_a_moment_later_is_retried_at_once() {
-    let mut kit = Kit::begins();
+    let mut kit = Kit::starting();
     kit.absent = "cib_shm";
     kit.reconnect_cib();
     let retry = kit.core.rt.deadline(Timer::CibRetry).expect("a retry");
@@ -44,8 +44,8 @@ fn a_cib_that_was_not_reached_keeps_nobody_out() {
 #[test]
 fn who_is_back_before_the_news_of_its_fencing_joins_anew() {
     let mut kit = fencing();
-    kit.goes(3);
-    kit.comes(3);
+    kit.lose_node(3);
+    kit.add_node(3);
     kit.event("stonith-ng", &fenced(last_call(&kit), 0));
     assert_eq!(kit.join_of(3), JoinPhase::Confirmed);
     assert_eq!(kit.count("peer", &START), 0, "the plan was one for a cluster without it");
@@ -53,17 +53,17 @@ fn who_is_back_before_the_news_of_its_fencing_joins_anew() {
 
 #[test]
 fn the_wish_of_an_earlier_life_keeps_nobody_down() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     assert_eq!(kit.count("attrd", &["attr_name=\"shutdown\""]), 1);
     assert_eq!(kit.count("attrd", &["attr_name=\"shutdown\"", "attr_value"]), 0);
-    kit.hears(2, &message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", ""));
-    kit.pass(60);
+    kit.receive(2, &message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", ""));
+    kit.advance(60);
     assert!(kit.exit.is_some_and(|status| status != Exit::Fatal as u8), "{:?}", kit.exit);
 }
 
 #[test]
 fn who_was_not_let_go_says_no_good_bye() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     kit.input(Input::Stop);
     kit.core.escalate_shutdown();
     kit.run();
@@ -74,26 +74,26 @@ fn who_was_not_let_go_says_no_good_bye() {
 fn a_member_follows_no_stray_offer() {
     let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
     for (from, state) in [(1, State::Member), (3, State::Member), (2, State::Pending)] {
-        let mut kit = Kit::follows();
-        kit.hears(from, &message("join_offer", head, ""));
+        let mut kit = Kit::member();
+        kit.receive(from, &message("join_offer", head, ""));
         assert_eq!((&kit.state(), kit.core.fsm.dc()), (&state, Some("n2")));
     }
 }
 
 #[test]
 fn who_declines_an_action_is_asked_to_join_anew() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &start(1, 2, "")));
-    kit.asked.clear();
-    kit.declines();
+    kit.sent.clear();
+    kit.refuse_action();
     assert_eq!(kit.count("peer", &["join_offer", "crm_host_to=\"n2\""]), 1);
     assert_eq!(kit.state(), State::Idle);
 }
 
 #[test]
 fn a_late_word_of_the_last_dc_keeps_no_member_idle() {
-    let mut kit = Kit::decides();
-    kit.asked.clear();
+    let mut kit = Kit::idle_dc();
+    kit.sent.clear();
     kit.states = "<node_state id='2' uname='n2' join='member' expected='down'/>".into();
     kit.plan(&plan(50, ""));
     for daemon in ["pengine", "cib_shm"] {
@@ -110,8 +110,8 @@ fn options_are_read_again_when_they_may_have_changed() {
         ("operation='delete' path='/cib/configuration/alerts'", 1),
         ("operation='create' path='/cib/configuration/crm_config'", 1),
     ] {
-        let mut kit = Kit::follows();
-        kit.asked.clear();
+        let mut kit = Kit::member();
+        kit.sent.clear();
         let news = format!(
             "<notify t='cib_notify' subt='cib_diff_notify' cib_rc='0'><cib_update_result>\
              <diff format='2'><change {change}/></diff></cib_update_result></notify>"
@@ -124,40 +124,40 @@ fn options_are_read_again_when_they_may_have_changed() {
 #[test]
 fn attributes_outlast_a_controller_but_not_its_node() {
     let all = ["cib_delete", "n2", "/transient_attributes\""];
-    for mut kit in [Kit::decides(), Kit::follows()] {
-        kit.ends(2);
+    for mut kit in [Kit::idle_dc(), Kit::member()] {
+        kit.exit_controller(2);
         assert_eq!(kit.count("cib_shm", &all), 0);
         assert_eq!(kit.count("cib_shm", &["cib_delete", "n2", "shutdown"]), 1);
-        kit.goes(2);
+        kit.lose_node(2);
         assert_eq!(kit.count("cib_shm", &all), 1);
     }
-    let mut kit = Kit::decides();
-    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
-    kit.ends(2);
+    let mut kit = Kit::idle_dc();
+    kit.receive(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    kit.exit_controller(2);
     assert_eq!(kit.count("cib_shm", &all), 1, "who leaves takes them along");
 }
 
 #[test]
 fn a_voter_that_ends_is_not_waited_for() {
     let mut kit = Kit::new();
-    kit.goes(3);
+    kit.lose_node(3);
     kit.core.fsm.raise(Signal::Elect("test".into()));
     kit.run();
     assert_eq!(kit.state(), State::Election);
-    kit.ends(2);
+    kit.exit_controller(2);
     assert!(kit.core.fsm.is_dc());
 }
 
 #[test]
 fn a_cib_manager_that_died_in_the_sign_on_leaves_no_debts() {
-    let mut kit = Kit::begins();
-    kit.cib_is_deaf = true;
+    let mut kit = Kit::starting();
+    kit.ignores_subscriptions = true;
     kit.reconnect_cib();
     assert!(!kit.core.cib.is_ready());
-    kit.loses("cib_shm");
-    kit.cib_is_deaf = false;
-    kit.asked.clear();
-    kit.pass(2);
+    kit.disconnect("cib_shm");
+    kit.ignores_subscriptions = false;
+    kit.sent.clear();
+    kit.advance(2);
     assert!(kit.core.cib.is_ready());
     assert_eq!(kit.count("cib_shm", &["cib_diff_notify"]), 1);
 }
@@ -166,7 +166,7 @@ fn a_cib_manager_that_died_in_the_sign_on_leaves_no_debts() {
 fn the_start_state_replaces_the_standby_that_is_there() {
     let mut kit = Kit::new();
     kit.core.join = crate::join::JoinState::new(Some("standby".into()));
-    kit.is_elected();
+    kit.win_election();
     assert_eq!(
         kit.count("cib_shm", &["id=\"own\"", "id=\"rest\" name=\"standby\" value=\"true\""]),
         1

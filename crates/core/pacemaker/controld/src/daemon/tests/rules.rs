@@ -17,19 +17,19 @@ pub(super) fn fenced(call: u32, rc: i32) -> String {
     )
 }
 
-/// The number under which the fencer was asked last to fence.
+/// The call ID of the latest fencing request.
 pub(super) fn last_call(kit: &Kit) -> u32 {
     let is = |(to, text): &&(String, String)| to == "stonith-ng" && text.contains("\"st_fence\"");
-    let (_, text) = kit.asked.iter().rev().find(is).expect("somebody is to be fenced");
+    let (_, text) = kit.sent.iter().rev().find(is).expect("somebody is to be fenced");
     let call = text.split("st_callid=\"").nth(1).and_then(|rest| rest.split('"').next());
     call.and_then(|call| call.parse().ok()).expect("a number")
 }
 
 /// Node 3 is to be fenced before something starts on node 2.
 pub(super) fn fencing() -> Kit {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &(fence("") + &start(2, 2, "1"))));
-    assert!(kit.is_under_way(1));
+    assert!(kit.is_action_pending(1));
     assert_eq!(kit.count("peer", &START), 0);
     kit
 }
@@ -41,8 +41,8 @@ fn nothing_starts_before_fencing_is_confirmed() {
     assert_eq!(kit.count("peer", &START), 0, "the fencing has failed");
 
     let mut kit = fencing();
-    kit.loses("stonith-ng");
-    kit.pass(3);
+    kit.disconnect("stonith-ng");
+    kit.advance(3);
     assert_eq!(kit.count("peer", &START), 0, "nobody knows whether it was done");
 
     let mut kit = fencing();
@@ -57,9 +57,9 @@ fn an_earlier_fencing_confirms_nothing() {
     let old = last_call(&kit);
     kit.core.fsm.raise(Signal::ElectionLost);
     kit.run();
-    kit.is_elected();
+    kit.win_election();
     kit.plan(&plan(51, &(fence("") + &start(2, 2, "1"))));
-    assert!(kit.is_under_way(1) && last_call(&kit) != old);
+    assert!(kit.is_action_pending(1) && last_call(&kit) != old);
     kit.event("stonith-ng", &fenced(old, 0));
     assert_eq!(kit.count("peer", &START), 0);
     kit.event("stonith-ng", &fenced(last_call(&kit), 0));
@@ -70,13 +70,13 @@ fn an_earlier_fencing_confirms_nothing() {
 fn answers_of_an_earlier_round_do_not_count() {
     let mut kit = Kit::new();
     kit.silent.insert(2);
-    kit.is_elected();
+    kit.win_election();
     let round = kit.core.round.id();
-    kit.hears(2, &join_request(&(round - 1).to_string(), "0\" epoch=\"9\" num_updates=\"1"));
+    kit.receive(2, &join_request(&(round - 1).to_string(), "0\" epoch=\"9\" num_updates=\"1"));
     assert_eq!(kit.join_of(2), JoinPhase::Welcomed);
-    kit.hears(2, &join_request(&round.to_string(), "0\" epoch=\"1\" num_updates=\"1"));
+    kit.receive(2, &join_request(&round.to_string(), "0\" epoch=\"1\" num_updates=\"1"));
     assert_eq!(kit.join_of(2), JoinPhase::Finalized);
-    kit.hears(2, &join_confirm(2, &(round - 1).to_string()));
+    kit.receive(2, &join_confirm(2, &(round - 1).to_string()));
     assert_ne!(kit.join_of(2), JoinPhase::Confirmed);
 }
 
@@ -84,20 +84,20 @@ fn answers_of_an_earlier_round_do_not_count() {
 fn the_best_cib_goes_to_all() {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
-    kit.is_elected();
+    kit.win_election();
     let round = kit.core.round.id().to_string();
-    kit.hears(2, &join_request(&round, "0\" epoch=\"90\" num_updates=\"1"));
-    kit.hears(3, &join_request(&round, "1\" epoch=\"2\" num_updates=\"1"));
-    assert_eq!(kit.count("cib_shm", &["cib_sync", "cib_host=\"n3\""]), 1, "{:?}", kit.asked);
+    kit.receive(2, &join_request(&round, "0\" epoch=\"90\" num_updates=\"1"));
+    kit.receive(3, &join_request(&round, "1\" epoch=\"2\" num_updates=\"1"));
+    assert_eq!(kit.count("cib_shm", &["cib_sync", "cib_host=\"n3\""]), 1, "{:?}", kit.sent);
 }
 
 #[test]
 fn a_join_waits_for_what_is_under_way() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &start(1, 2, "")));
-    assert!(kit.is_under_way(1));
+    assert!(kit.is_action_pending(1));
     let (syncs, plans) = (kit.count("cib_shm", &["cib_sync"]), kit.count("pengine", &[]));
-    kit.hears(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""));
+    kit.receive(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""));
     assert_eq!(kit.state(), State::Finalizing(Finalizing::AwaitingTransition));
     assert_eq!(kit.count("cib_shm", &["cib_sync"]), syncs);
     kit.core.results().on_entry(result(1, 50, UUID).root(), Some("2"));
@@ -109,25 +109,25 @@ fn a_join_waits_for_what_is_under_way() {
 
 #[test]
 fn a_join_of_nobody_waits_for_what_is_under_way() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &start(1, 2, "")));
     let plans = kit.count("pengine", &[]);
     kit.core.on_view(true, 2);
     kit.core.dc_join().check();
     kit.run();
-    assert!(kit.is_under_way(1));
+    assert!(kit.is_action_pending(1));
     assert_eq!(kit.count("pengine", &[]), plans);
 }
 
 #[test]
 fn the_scheduler_sees_all_of_our_changes() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.cib_hangs = true;
     crate::nodes::status::write_quorum(&mut kit.core.rt, &mut kit.core.cib, &kit.core.nodes);
     let plans = kit.count("pengine", &[]);
     kit.plan(&plan(50, ""));
     assert_eq!(kit.count("pengine", &[]), plans, "a change is not answered");
-    kit.cib_answers();
+    kit.release_cib_replies();
     assert_eq!(kit.count("pengine", &[]), plans + 1);
 }
 
@@ -140,22 +140,22 @@ fn a_plan_for_an_old_cib_is_not_carried_out() {
 
 #[test]
 fn a_lost_scheduler_is_asked_again_and_its_input_kept_once() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.scheduler_hangs = true;
     kit.plan("");
     for _ in 0..3 {
         let asked = kit.count("pengine", &[]);
-        kit.loses("pengine");
-        kit.pass(2);
+        kit.disconnect("pengine");
+        kit.advance(2);
         assert_eq!(kit.count("pengine", &[]), asked + 1);
     }
     assert_eq!(kit.count("disk", &["pe-core-", UUID]), 1);
-    kit.scheduler_answers(&plan(50, &start(1, 2, "")));
+    kit.send_graph(&plan(50, &start(1, 2, "")));
     assert_eq!(kit.count("peer", &START), 1);
 }
 
 fn old_plans(delay_s: u64) {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.scheduler_hangs = true;
     kit.plan("");
     assert!(matches!(kit.state(), State::Scheduling(_)));
@@ -164,14 +164,14 @@ fn old_plans(delay_s: u64) {
          <diff format=\"2\"><change operation=\"create\" path=\"/cib/configuration/resources\">\
          <primitive id=\"x\"/></change></diff></cib_update_result></notify>";
     kit.event("cib_shm", news);
-    kit.scheduler_answers(&plan(50, &start(1, 2, "")));
+    kit.send_graph(&plan(50, &start(1, 2, "")));
     assert_eq!(kit.count("peer", &START), 0);
-    kit.pass(delay_s);
-    kit.scheduler_answers(&plan(51, &start(1, 2, "")));
+    kit.advance(delay_s);
+    kit.send_graph(&plan(51, &start(1, 2, "")));
     assert_eq!(kit.count("peer", &START), 1);
 }
 
-/// The result of an action that was a success.
+/// The result of a successful action.
 fn result(id: u32, plan: u32, uuid: &str) -> ha_xml::Document {
     let key = format!("{id}:{plan}:0:{uuid}");
     let text = format!(
@@ -184,38 +184,38 @@ fn result(id: u32, plan: u32, uuid: &str) -> ha_xml::Document {
 
 #[test]
 fn results_of_others_confirm_nothing() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &(start(1, 2, "") + &start(2, 3, "1"))));
     let other = "22222222-0000-4000-8000-000000000001";
     for old in [result(1, 50, other), result(1, 49, UUID)] {
         kit.core.results().on_entry(old.root(), Some("2"));
-        assert!(kit.is_under_way(1));
+        assert!(kit.is_action_pending(1));
     }
     kit.core.results().on_entry(result(1, 50, UUID).root(), Some("2"));
-    assert!(!kit.is_under_way(1));
+    assert!(!kit.is_action_pending(1));
 }
 
 #[test]
 fn a_transition_number_is_not_used_twice() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, ""));
     kit.plan(&plan(50, &start(1, 2, "")));
     kit.core.results().on_entry(result(1, 50, UUID).root(), Some("2"));
-    assert!(kit.is_under_way(1), "a result of the first transition has confirmed the second");
+    assert!(kit.is_action_pending(1), "a result of the first transition has confirmed the second");
     kit.core.results().on_entry(result(1, 51, UUID).root(), Some("2"));
-    assert!(!kit.is_under_way(1));
+    assert!(!kit.is_action_pending(1));
 }
 
 #[test]
 fn nothing_is_promoted_while_it_is_looked_for() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let promotion = action(1, "promote", "id=\"db\" long-id=\"db:0\"", 3, "");
     let probe = action(2, "monitor", "id=\"db\" long-id=\"db:1\"", 2, "");
     kit.plan(&plan(50, &(promotion + &probe + &start(3, 2, ""))));
-    assert!(!kit.is_under_way(1) && kit.is_under_way(2) && kit.is_under_way(3));
+    assert!(!kit.is_action_pending(1) && kit.is_action_pending(2) && kit.is_action_pending(3));
     kit.core.results().on_entry(result(2, 50, UUID).root(), Some("2"));
     kit.run();
-    assert!(kit.is_under_way(1));
+    assert!(kit.is_action_pending(1));
 }
 
 #[test]
@@ -226,10 +226,10 @@ fn nothing_is_promoted_while_a_member_is_unknown() {
         ("crmd=\"online\" join=\"down\" expected=\"member\"", false),
         ("crmd=\"online\" join=\"member\"", true),
     ] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         kit.states = format!("<node_state id=\"2\" uname=\"n2\" in_ccm=\"true\" {state}/>");
         kit.plan(&plan(50, &action(1, "promote", "id=\"db\" long-id=\"db:0\"", 3, "")));
-        assert_eq!(kit.is_under_way(1), begins, "{state}");
+        assert_eq!(kit.is_action_pending(1), begins, "{state}");
     }
 }
 
@@ -249,14 +249,14 @@ fn nothing_is_promoted_beside_what_a_node_left_running() {
         ("offline", "other", "operation=\"promote\" rc-code=\"0\"", true),
         ("online", "db", "operation=\"promote\" rc-code=\"0\"", true),
     ] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         kit.states = format!(
             "<node_state id=\"2\" uname=\"n2\" in_ccm=\"true\" crmd=\"{crmd}\" expected=\"down\">\
              <lrm id=\"2\"><lrm_resources>{}</lrm_resources></lrm></node_state>",
             entry(clone, last)
         );
         kit.plan(&plan(50, &action(1, "promote", "id=\"db\" long-id=\"db:0\"", 3, "")));
-        assert_eq!(kit.is_under_way(1), begins, "{crmd} {clone} {last}");
+        assert_eq!(kit.is_action_pending(1), begins, "{crmd} {clone} {last}");
     }
 }
 
@@ -271,7 +271,7 @@ fn who_is_absent_and_did_not_leave_in_order_is_fenced() {
         (4, gone, "", true),
         (4, gone, "expected=\"down\"", false),
     ] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         kit.states = format!("<node_state id=\"{id}\" uname=\"x{id}\" {state} {more}/>");
         kit.plan(&plan(50, ""));
         let told = [&*format!("<node_state id=\"{id}\""), "in_ccm=\"0\"", "expected=\"member\""];
@@ -280,20 +280,20 @@ fn who_is_absent_and_did_not_leave_in_order_is_fenced() {
     }
 }
 
-/// Late offers name who decided once: with such a one in mind nobody could join the next DC, and
-/// both would go on asking.
+/// A late offer names a former DC. A node that kept that DC could not join the next one, and both
+/// would repeat their messages indefinitely.
 #[test]
 fn who_decided_once_is_forgotten() {
     let head = "crm_sys_to=\"crmd\" crm_sys_from=\"dc\" join_id=\"7\" crm_feature_set=\"3.19.6\"";
     let offer = message("join_offer", head, "");
     let mut kit = Kit::new();
-    kit.hears(1, &offer);
+    kit.receive(1, &offer);
     assert_eq!(kit.core.fsm.dc(), None, "an offer of our own, from before");
-    kit.hears(2, &offer);
+    kit.receive(2, &offer);
     assert_eq!(kit.core.fsm.dc(), Some("n2"));
-    kit.hears(3, &offer);
+    kit.receive(3, &offer);
     assert_eq!(kit.core.fsm.dc(), None, "who decides has to be found out");
-    kit.hears(3, &offer);
+    kit.receive(3, &offer);
     assert_eq!(kit.core.fsm.dc(), Some("n3"));
 }
 
@@ -302,27 +302,27 @@ fn only_who_decides_turns_a_node_away() {
     let head = "crm_sys_to=\"crmd\" crm_sys_from=\"dc\" join_id=\"7\" crm_feature_set=\"3.19.6\"";
     let verdict = message("join_ack_nack", &format!("{head} join_ack_nack=\"false\""), "");
     let mut waits = Kit::new();
-    waits.hears(2, &message("join_offer", head, ""));
-    let mut decides = Kit::decides();
+    waits.receive(2, &message("join_offer", head, ""));
+    let mut decides = Kit::idle_dc();
     decides.silent.insert(3);
-    decides.is_elected();
+    decides.win_election();
     assert_eq!(waits.state(), State::Pending);
     assert_eq!(decides.state(), State::Integration);
     for kit in [&mut waits, &mut decides] {
-        kit.hears(3, &verdict);
+        kit.receive(3, &verdict);
         assert_eq!(kit.exit, None, "{:?}", kit.state());
     }
-    waits.hears(2, &verdict);
+    waits.receive(2, &verdict);
     assert!(waits.exit.is_some());
 }
 
 #[test]
 fn a_lost_result_is_a_failure() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &(start(1, 2, "") + &start(2, 3, "1"))));
-    kit.pass(79);
-    assert!(kit.is_under_way(1));
-    kit.pass(2);
+    kit.advance(79);
+    assert!(kit.is_action_pending(1));
+    kit.advance(2);
     assert_eq!(kit.count("peer", &START), 1, "what was to follow does not");
     assert_eq!(kit.count("cib_shm", &["did not return result in time"]), 1);
 }
@@ -338,7 +338,7 @@ pub(super) fn notice(target: &str, rc: i32) -> String {
 
 #[test]
 fn who_is_fenced_goes_on_with_nothing() {
-    for mut kit in [Kit::decides(), Kit::follows()] {
+    for mut kit in [Kit::idle_dc(), Kit::member()] {
         kit.event("stonith-ng", &notice("n1", 1));
         assert_eq!(kit.exit, None);
         kit.event("stonith-ng", &notice("n1", 0));
@@ -349,48 +349,48 @@ fn who_is_fenced_goes_on_with_nothing() {
 #[test]
 fn only_who_was_fenced_and_is_not_back_is_written_down_as_gone() {
     let gone = ["cib_delete", "n2", "]/*"];
-    let mut kit = Kit::follows();
-    kit.goes(2);
+    let mut kit = Kit::member();
+    kit.lose_node(2);
     kit.event("stonith-ng", &notice("n2", 0));
-    kit.is_elected();
+    kit.win_election();
     assert_eq!(kit.count("cib_shm", &gone), 1);
 
-    let mut kit = Kit::follows();
-    kit.goes(2);
+    let mut kit = Kit::member();
+    kit.lose_node(2);
     kit.event("stonith-ng", &notice("n2", 0));
-    kit.comes(2);
-    kit.is_elected();
+    kit.add_node(2);
+    kit.win_election();
     assert_eq!(kit.count("cib_shm", &gone), 0, "it is back, and may run something");
 
-    let mut kit = Kit::follows();
-    kit.goes(2);
+    let mut kit = Kit::member();
+    kit.lose_node(2);
     kit.event("stonith-ng", &notice("n2", 1));
-    kit.is_elected();
+    kit.win_election();
     assert_eq!(kit.count("cib_shm", &gone), 0, "it may live");
 }
 
 #[test]
 fn a_node_leaves_when_the_one_who_decides_lets_it_go() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     kit.input(Input::Stop);
     assert_eq!((kit.state().clone(), kit.exit), (State::Member, None));
     assert_eq!(kit.count("peer", &["req_shutdown"]), 1);
     let may = message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", "");
-    kit.hears(3, &may);
+    kit.receive(3, &may);
     assert_eq!(kit.state(), State::Member, "node 2 decides");
-    kit.hears(2, &may);
+    kit.receive(2, &may);
     assert!(matches!(kit.state(), State::Stopping(_)));
     assert_eq!(kit.count("cpg", &["systole-idle"]), 1, "the node has no claims");
 }
 
 #[test]
 fn who_decides_while_he_leaves_says_so_before_he_plans() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     kit.input(Input::Stop);
-    kit.goes(2);
+    kit.lose_node(2);
     let asked = kit.count("peer", &["req_shutdown"]);
     kit.scheduler_hangs = true;
-    kit.is_elected();
+    kit.win_election();
     assert!(matches!(kit.state(), State::Scheduling(_)));
     assert_eq!(kit.count("peer", &["req_shutdown"]), asked + 1);
 }
@@ -398,9 +398,9 @@ fn who_decides_while_he_leaves_says_so_before_he_plans() {
 #[test]
 fn who_is_lost_while_it_leaves_may_run_something() {
     for (reason, expected) in [(Reason::NodeDown, "member"), (Reason::Leave, "down")] {
-        let mut kit = Kit::decides();
-        kit.hears(2, &message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", ""));
-        kit.goes(2);
+        let mut kit = Kit::idle_dc();
+        kit.receive(2, &message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", ""));
+        kit.lose_node(2);
         let member = Member { node: sansio::cluster::Node(2), pid: 9 };
         kit.core.on_left_group(&[Leaving { member, reason }]);
         let state =
@@ -411,13 +411,13 @@ fn who_is_lost_while_it_leaves_may_run_something() {
 
 #[test]
 fn the_wish_to_leave_goes_with_the_node() {
-    let mut kit = Kit::decides();
-    kit.asked.clear();
-    kit.hears(2, &message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", ""));
-    kit.goes(2);
+    let mut kit = Kit::idle_dc();
+    kit.sent.clear();
+    kit.receive(2, &message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", ""));
+    kit.lose_node(2);
     let is_wish = |(to, text): &&(String, String)| to == "attrd" && text.contains("\"shutdown\"");
     let wishes: Vec<bool> =
-        kit.asked.iter().filter(is_wish).map(|(_, text)| text.contains("attr_value")).collect();
+        kit.sent.iter().filter(is_wish).map(|(_, text)| text.contains("attr_value")).collect();
     assert_eq!(wishes, [true, false]);
 }
 
@@ -425,59 +425,59 @@ fn the_wish_to_leave_goes_with_the_node() {
 fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
     let wants = message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", "");
     let goodbye = |kit: &mut Kit| {
-        kit.hears(3, &wants);
+        kit.receive(3, &wants);
         let member = Member { node: sansio::cluster::Node(3), pid: 9 };
         kit.core.on_left_group(&[Leaving { member, reason: Reason::Leave }]);
     };
     let expected = |mut kit: Kit| {
-        kit.goes(3);
-        kit.goes(2);
-        kit.is_elected();
+        kit.lose_node(3);
+        kit.lose_node(2);
+        kit.win_election();
         let state =
             node_state(&kit.core.nodes, &kit.core.fsm, 3, Fields::ALL).expect("it was there");
         state.root().attr("expected").map(str::to_owned)
     };
-    assert_eq!(expected(Kit::follows()).as_deref(), Some("member"), "there was no DC yet");
+    assert_eq!(expected(Kit::member()).as_deref(), Some("member"), "there was no DC yet");
 
-    // Where nothing is written, the CIB keeps what the last DC wrote.
-    let mut kit = Kit::follows();
+    // If the update omits `expected`, the CIB keeps what the last DC wrote.
+    let mut kit = Kit::member();
     kit.states = "<node_state id=\"3\" uname=\"n3\" in_ccm=\"0\"/>".into();
     assert_eq!(expected(kit), None);
 
-    // What is written may be older than the controller that was lost with its node.
-    let mut kit = Kit::follows();
+    // The CIB's value may be older than the controller that was lost with its node.
+    let mut kit = Kit::member();
     kit.states = "<node_state id=\"3\" uname=\"n3\" in_ccm=\"0\" expected=\"down\"/>".into();
     let member = Member { node: sansio::cluster::Node(3), pid: 9 };
     kit.core.on_left_group(&[Leaving { member, reason: Reason::NodeDown }]);
     assert_eq!(expected(kit).as_deref(), Some("member"));
 
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     goodbye(&mut kit);
     assert_eq!(expected(kit).as_deref(), Some("down"));
 
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     goodbye(&mut kit);
-    kit.goes(3);
-    kit.comes(3);
+    kit.lose_node(3);
+    kit.add_node(3);
     assert_eq!(expected(kit).as_deref(), Some("member"), "it was back, and may have joined");
 }
 
 #[test]
 fn who_comes_and_is_lost_before_it_joined_may_run_something() {
     for (reason, expected) in [(Reason::NodeDown, Some("member")), (Reason::Leave, None)] {
-        let mut kit = Kit::decides();
-        kit.goes(3);
+        let mut kit = Kit::idle_dc();
+        kit.lose_node(3);
         kit.silent.insert(3);
-        kit.comes(3);
-        let asked = kit.asked.len();
-        kit.goes(3);
+        kit.add_node(3);
+        let asked = kit.sent.len();
+        kit.lose_node(3);
         let member = Member { node: sansio::cluster::Node(3), pid: 9 };
         kit.core.on_left_group(&[Leaving { member, reason }]);
         kit.run();
         let state =
             node_state(&kit.core.nodes, &kit.core.fsm, 3, Fields::ALL).expect("it was there");
         assert_eq!(state.root().attr("expected"), expected, "{reason:?}");
-        let states = kit.asked[asked..].iter().flat_map(|(_, text)| text.split("<node_state "));
+        let states = kit.sent[asked..].iter().flat_map(|(_, text)| text.split("<node_state "));
         let mut of_it = states.filter(|state| state.starts_with("id=\"3\""));
         let is_written = of_it.any(|state| state.contains("expected=\"member\""));
         assert_eq!(is_written, expected.is_some(), "{reason:?}");
@@ -486,7 +486,7 @@ fn who_comes_and_is_lost_before_it_joined_may_run_something() {
 
 #[test]
 fn a_node_does_not_go_while_anything_is_looked_for_there() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let goes = "<crm_event id=\"1\" operation=\"do_shutdown\" operation_key=\"do_shutdown-n2\" \
                 on_node=\"n2\" on_node_uuid=\"2\"><attributes/></crm_event>";
     let goes = format!("<synapse id=\"1\"><action_set>{goes}</action_set><inputs/></synapse>");
@@ -494,9 +494,9 @@ fn a_node_does_not_go_while_anything_is_looked_for_there() {
     kit.plan(&plan(50, &(goes.clone() + &elsewhere)));
     assert_eq!(kit.count("peer", &["do_shutdown"]), 1);
 
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &(goes + &action(2, "monitor", "id=\"web\"", 2, ""))));
-    assert!(kit.is_under_way(2));
+    assert!(kit.is_action_pending(2));
     assert_eq!(kit.count("peer", &["do_shutdown"]), 0);
     kit.core.results().on_entry(result(2, 50, UUID).root(), Some("2"));
     kit.run();
@@ -505,7 +505,7 @@ fn a_node_does_not_go_while_anything_is_looked_for_there() {
 
 #[test]
 fn a_node_leaves_when_its_actions_have_ended_and_are_written() {
-    let mut kit = Kit::follows();
+    let mut kit = Kit::member();
     let action = format!(
         "<rsc_op id=\"1\" operation=\"start\" operation_key=\"web_start_0\" on_node=\"n1\" \
          on_node_uuid=\"1\" transition-key=\"1:1:0:{UUID}\"><primitive id=\"web\" class=\"ocf\" \
@@ -513,7 +513,7 @@ fn a_node_leaves_when_its_actions_have_ended_and_are_written() {
          crm_feature_set=\"3.19.6\"/></rsc_op>"
     );
     let head = "crm_sys_to=\"lrmd\" crm_sys_from=\"tengine\" crm_host_to=\"n1\"";
-    kit.hears(2, &message("lrm_invoke", head, &action));
+    kit.receive(2, &message("lrm_invoke", head, &action));
     assert_eq!(kit.count("lrmd", &["lrmd_rsc_exec"]), 1);
     kit.core.fsm.raise(Signal::Stop);
     kit.run();
@@ -526,20 +526,20 @@ fn a_node_leaves_when_its_actions_have_ended_and_are_written() {
     );
     kit.event("lrmd", &ended);
     assert_eq!(kit.state(), State::Stopping(Stopping::Results));
-    kit.cib_answers();
+    kit.release_cib_replies();
     assert!(kit.exit.is_some() || kit.state() == State::Stopping(Stopping::Group));
 }
 
 #[test]
 fn without_its_executor_or_cib_a_controller_begins_anew() {
     for service in ["lrmd", "cib_shm"] {
-        let mut kit = Kit::decides();
-        kit.loses(service);
+        let mut kit = Kit::idle_dc();
+        kit.disconnect(service);
         assert_eq!(kit.exit, Some(1), "{service}");
     }
 }
 
-/// Each planted mistake makes one of the rules fail.
+/// Each mutant must make one of the rules' tests fail.
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {

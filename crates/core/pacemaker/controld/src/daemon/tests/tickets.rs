@@ -7,11 +7,11 @@ fn requests(of_n2: &str, of_n3: &str, tickets: &'static str) -> Vec<&'static str
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
     kit.tickets = tickets;
-    kit.is_elected();
+    kit.win_election();
     let round = kit.core.round.id().to_string();
     for (node, epoch, flag) in [(2, 80, of_n2), (3, 90, of_n3)] {
         let request = join_request(&round, &format!("0\" epoch=\"{epoch}\" num_updates=\"1"));
-        kit.hears(node, &request.replace("><crm_xml>", &format!(" {flag}><crm_xml>")));
+        kit.receive(node, &request.replace("><crm_xml>", &format!(" {flag}><crm_xml>")));
     }
     let kinds = [
         ("query", ["/tickets", "cib_host=\"n2\""]),
@@ -20,7 +20,7 @@ fn requests(of_n2: &str, of_n3: &str, tickets: &'static str) -> Vec<&'static str
         ("sync", ["cib_sync", "cib_host=\"n3\""]),
     ];
     let kind = |text: &str| kinds.iter().find(|it| it.1.iter().all(|word| text.contains(word)));
-    kit.asked.iter().filter_map(|(_, text)| Some(kind(text)?.0)).collect()
+    kit.sent.iter().filter_map(|(_, text)| Some(kind(text)?.0)).collect()
 }
 
 #[test]

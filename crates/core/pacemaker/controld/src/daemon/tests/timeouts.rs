@@ -1,4 +1,4 @@
-//! What is waited for, and what is done when it does not come.
+//! Timeouts and retries: what the controller does when an expected message does not arrive.
 
 use std::time::Duration;
 
@@ -18,18 +18,18 @@ use crate::xml::element;
 fn the_first_plan_after_a_join_is_delayed_too() {
     let mut kit = Kit::new();
     kit.silent.insert(2);
-    kit.is_elected();
+    kit.win_election();
     let options = "<crm_config><cluster_property_set id='set'><nvpair id='delay' \
                    name='transition-delay' value='30s'/></cluster_property_set></crm_config>";
     kit.load_options(&ha_xml::Document::parse(options.as_bytes()).expect("XML"));
     kit.silent.clear();
-    kit.hears(
+    kit.receive(
         2,
         &join_request(&kit.core.round.id().to_string(), "0\" epoch=\"1\" num_updates=\"1"),
     );
-    kit.pass(29);
+    kit.advance(29);
     assert_eq!(kit.count("pengine", &[]), 0);
-    kit.pass(2);
+    kit.advance(2);
     assert_eq!((kit.count("pengine", &[]), &kit.state()), (1, &State::Idle));
 }
 
@@ -37,14 +37,14 @@ fn the_first_plan_after_a_join_is_delayed_too() {
 fn a_request_after_the_integration_timeout_gets_a_new_offer() {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
-    kit.is_elected();
-    kit.pass(181);
+    kit.win_election();
+    kit.advance(181);
     let request = join_request(&kit.core.round.id().to_string(), "0");
     // The first late request reopens the round, and the second arrives while it is open.
-    kit.hears(2, &request);
+    kit.receive(2, &request);
     kit.silent.clear();
-    kit.hears(3, &request);
-    kit.hears(2, &request);
+    kit.receive(3, &request);
+    kit.receive(2, &request);
     assert_eq!([2, 3].map(|node| kit.join_of(node)), [JoinPhase::Confirmed; 2]);
 }
 
@@ -59,10 +59,10 @@ fn a_node_joins_with_every_schema_that_upstream_accepts() {
     ] {
         let mut kit = Kit::new();
         kit.silent.insert(2);
-        kit.is_elected();
+        kit.win_election();
         kit.silent.clear();
         let request = join_request(&kit.core.round.id().to_string(), "9");
-        kit.hears(2, &request.replace("validate-with=\"pacemaker-3.9\"", schema));
+        kit.receive(2, &request.replace("validate-with=\"pacemaker-3.9\"", schema));
         assert_eq!(kit.count("log", &["unknown schema"]), refusals, "{schema}");
         assert_eq!(kit.join_of(2) == JoinPhase::Confirmed, refusals == 0, "{schema}");
     }
@@ -72,9 +72,9 @@ fn a_node_joins_with_every_schema_that_upstream_accepts() {
 fn a_lost_migration_is_written_with_both_ends() {
     let ends = "<attributes CRM_meta_migrate_source='n2' CRM_meta_migrate_target='n3'";
     let migration = action(1, "migrate_to", "id='vm'", 2, "").replace("<attributes", ends);
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &migration));
-    kit.pass(200);
+    kit.advance(200);
     let entry = [" id=\"vm_migrate_to_0\"", "migrate_source=\"n2\"", "migrate_target=\"n3\""];
     assert_eq!((kit.count("cib_shm", &entry), kit.count("cib_shm", &["vm_last_0"])), (1, 0));
 }
@@ -83,39 +83,39 @@ fn a_lost_migration_is_written_with_both_ends() {
 fn a_promotion_waits_for_a_probe_that_waits_for_unfencing() {
     let unfence = fence("").replace("reboot", "on");
     let probe = action(2, "monitor", "id='db'", 3, "1");
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let all = unfence + &probe + &action(3, "promote", "id='db'", 2, "");
     kit.plan(&plan(50, &all));
-    assert!(kit.is_under_way(1) && !kit.is_under_way(3));
+    assert!(kit.is_action_pending(1) && !kit.is_action_pending(3));
     kit.graphs.push_back(plan(51, &all));
     kit.event("stonith-ng", &fenced(last_call(&kit), 1));
-    assert!(kit.is_under_way(3), "one node without its disks does not keep a service down");
+    assert!(kit.is_action_pending(3), "one node without its disks does not keep a service down");
 }
 
 #[test]
 fn a_member_is_unfenced_only_once_its_controller_runs() {
     let unfence = fence("").replace("reboot", "on");
-    let mut kit = Kit::decides();
-    kit.ends(3);
-    kit.pass(2);
+    let mut kit = Kit::idle_dc();
+    kit.exit_controller(3);
+    kit.advance(2);
     kit.plan(&plan(50, &unfence));
     assert_eq!((kit.state(), kit.count("stonith-ng", &["st_fence"])), (State::Idle, 0));
     kit.graphs.push_back(plan(51, &unfence));
-    kit.comes(3);
+    kit.add_node(3);
     assert_eq!(kit.count("stonith-ng", &["st_fence"]), 1);
 }
 
 #[test]
 fn an_unfencing_without_a_device_is_retried_until_the_attempts_are_used_up() {
     let unfence = fence("").replace("reboot", "on");
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.plan(&plan(50, &unfence));
     for attempt in 1..=10 {
         assert_eq!(kit.count("stonith-ng", &["\"st_fence\""]), attempt);
         kit.graphs.push_back(plan(51, &unfence));
         let status = format!("op-status=\"{}\"", pcmk_types::ExecStatus::NoFenceDevice.number());
         kit.event("stonith-ng", &fenced(last_call(&kit), 1).replace("op-status=\"0\"", &status));
-        kit.pass(31);
+        kit.advance(31);
     }
     assert_eq!((kit.state(), kit.count("stonith-ng", &["\"st_fence\""])), (State::Idle, 10));
 }
@@ -126,14 +126,14 @@ fn only_probes_continue_after_a_probe_finds_an_active_resource() {
     for (rc, wait_s, is_aborted_again, continues) in
         [(8, 0, false, true), (1, 0, false, false), (8, 6, false, false), (8, 0, true, false)]
     {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         let actions =
             [(1, "monitor", ""), (2, "monitor", ""), (3, "monitor", "2"), (4, "start", "2")];
         let actions = actions
             .map(|(id, task, after)| action(id, task, &format!("id='r{id}'"), 2 + id % 2, after));
         kit.plan(&plan(50, &actions.concat()));
         report(&mut kit, 1, rc);
-        kit.pass(wait_s);
+        kit.advance(wait_s);
         if is_aborted_again {
             kit.core.abort(crate::dc::transition::Abort::restart("Test"));
         }
@@ -147,7 +147,7 @@ fn only_probes_continue_after_a_probe_finds_an_active_resource() {
 #[test]
 fn probes_continue_for_longer_in_a_large_graph() {
     for (wait_s, continues) in [(6, true), (8, false)] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         let after = |id: u32| match id {
             1 | 2 => "",
             3 => "2",
@@ -156,7 +156,7 @@ fn probes_continue_for_longer_in_a_large_graph() {
         let probe = |id| action(id, "monitor", &format!("id='r{id}'"), 2 + id % 2, after(id));
         kit.plan(&plan(50, &(1..=7000).map(probe).collect::<String>()));
         report(&mut kit, 1, 8);
-        kit.pass(wait_s);
+        kit.advance(wait_s);
         report(&mut kit, 2, 7);
         assert_eq!(kit.count("log", &["Initiating monitor"]), 2 + usize::from(continues));
     }
@@ -166,7 +166,7 @@ fn probes_continue_for_longer_in_a_large_graph() {
 #[test]
 fn probing_ends_when_a_primitive_is_found_on_two_nodes() {
     for (meta, continues) in [("", false), ("CRM_meta_clone_max='2' ", true)] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         let actions = [(1, "web", ""), (2, "web", ""), (3, "db", "4"), (4, "ip", "")];
         let actions = actions.map(|(id, rsc, after)| {
             action(id, "monitor", &format!("id='{rsc}'"), 2 + id % 2, after)
@@ -192,7 +192,7 @@ fn report(kit: &mut Kit, id: u32, rc: i32) {
 
 #[test]
 fn a_history_that_exceeds_the_ipc_buffer_is_written() {
-    let (mut kit, mut rng) = (Kit::decides(), sansio::Rng::new(1));
+    let (mut kit, mut rng) = (Kit::idle_dc(), sansio::Rng::new(1));
     let noise: String = (0..20_000).map(|_| rng.next_u64().to_string()).collect();
     let state = element("node_state", &[("x", &noise)]);
     kit.core.cib.send(
@@ -215,14 +215,14 @@ fn a_large_input_is_compressed_only_for_a_scheduler_that_may_not_read_parts() {
         let Some(Output::Frame { frame, .. }) = core.rt.pop() else { panic!("nothing was sent") };
         Codec::default().read(&frame).unwrap().flags.has(Flags::COMPRESSED)
     };
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     assert!(is_compressed(&mut kit));
     let ack = Codec::default().response(1, Flags::NONE, b"<ack/>").unwrap();
     let marked = Parts::default().split(ack, BUFFER_DEFAULT).unwrap().remove(0);
     kit.core.scheduler.handle(&mut kit.core.rt, LinkInput::Frame(&marked));
     assert!(!is_compressed(&mut kit));
-    kit.loses("pengine");
-    kit.pass(2);
+    kit.disconnect("pengine");
+    kit.advance(2);
     assert!(is_compressed(&mut kit), "the next scheduler may be upstream's");
 }
 
@@ -231,77 +231,77 @@ fn a_history_that_cannot_be_sent_does_not_count_as_written() {
     let mut kit = Kit::new();
     kit.core.cib.ipc_mut().set_text_max(10_000);
     kit.silent.insert(2);
-    kit.is_elected();
+    kit.win_election();
     let join = kit.core.round.id().to_string();
-    kit.hears(2, &join_request(&join, "0"));
+    kit.receive(2, &join_request(&join, "0"));
     let history = format!("<lrm_resources x='{}'/>", "x".repeat(10_000));
-    kit.hears(2, &join_confirm(2, &join).replace("<lrm_resources/>", &history));
-    kit.pass(1);
-    assert_eq!(kit.count("log", &["exceeds the IPC limit"]), 1, "{:?}", kit.asked);
+    kit.receive(2, &join_confirm(2, &join).replace("<lrm_resources/>", &history));
+    kit.advance(1);
+    assert_eq!(kit.count("log", &["exceeds the IPC limit"]), 1, "{:?}", kit.sent);
     assert_eq!(kit.count("log", &["history update for node n2 failed"]), 1);
     assert_eq!((kit.exit, kit.count("pengine", &[])), (Some(1), 0));
 }
 
 #[test]
 fn a_fencer_that_does_not_come_ends_the_transition() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.absent = "stonith-ng";
-    kit.loses("stonith-ng");
+    kit.disconnect("stonith-ng");
     kit.plan(&plan(50, &(fence("") + &start(2, 2, "1"))));
     assert_eq!(kit.state(), State::Transition);
-    kit.pass(40);
+    kit.advance(40);
     assert_eq!((&kit.state(), kit.count("peer", &START)), (&State::Idle, 0));
     assert_eq!(kit.count("log", &["for n3 failed: cannot connect to pacemaker-fenced"]), 1);
 }
 
 #[test]
 fn the_wish_to_leave_is_written_again_where_it_was_lost() {
-    let mut kit = Kit::decides();
-    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    let mut kit = Kit::idle_dc();
+    kit.receive(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
     kit.plan(&plan(50, &start(1, 2, "")));
-    kit.asked.clear();
-    kit.declines();
+    kit.sent.clear();
+    kit.refuse_action();
     assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\"", "attr_value"]), 1);
 }
 
 /// An idle DC whose last transition asked for a recheck in ten minutes.
 fn recheck_in_ten_minutes(interval: Duration) -> Kit {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.core.options.recheck_interval = interval;
     let recheck = format!("recheck-by='{}' transition_id", kit.core.rt.epoch_s() + 600);
     kit.plan(&plan(50, "").replace("transition_id", &recheck));
-    kit.asked.clear();
+    kit.sent.clear();
     kit
 }
 
 #[test]
 fn failures_expire_although_polling_is_off() {
     let mut kit = recheck_in_ten_minutes(Duration::ZERO);
-    kit.pass(599);
+    kit.advance(599);
     assert_eq!(kit.count("pengine", &[]), 0);
-    kit.pass(2);
+    kit.advance(2);
     assert_eq!(kit.count("pengine", &[]), 1);
 }
 
 #[test]
 fn a_clock_step_past_the_recheck_time_runs_the_scheduler() {
     let mut kit = recheck_in_ten_minutes(Duration::from_secs(900));
-    kit.pass(60);
+    kit.advance(60);
     assert_eq!(kit.count("pengine", &[]), 0);
     kit.now.wall.0 += 3600 * 1_000_000_000;
-    kit.pass(60);
+    kit.advance(60);
     assert_eq!(kit.count("pengine", &[]), 1);
 }
 
 #[test]
 fn an_update_that_attrd_did_not_acknowledge_is_sent_once_more() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.attrd_hangs = true;
-    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    kit.receive(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
     for repeats in [1, 0] {
-        kit.asked.clear();
-        kit.loses("attrd");
-        kit.pass(2);
+        kit.sent.clear();
+        kit.disconnect("attrd");
+        kit.advance(2);
         assert_eq!(kit.count("attrd", &[]), repeats);
         assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\""]), repeats);
     }
@@ -310,7 +310,7 @@ fn an_update_that_attrd_did_not_acknowledge_is_sent_once_more() {
 #[test]
 fn both_entries_of_a_probe_allow_a_reload() {
     for (failure, digests) in [("0:0;1", 2), ("0:7;2", 1)] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         kit.states = format!(
             "<node_state id='2'><lrm><lrm_resources><lrm_resource id='web'>\
              <lrm_rsc_op id='web_last_failure_0' transition-magic='{failure}'/>\
@@ -319,7 +319,7 @@ fn both_entries_of_a_probe_allow_a_reload() {
              </lrm_resource></lrm_resources></lrm></node_state>"
         );
         kit.plan(&plan(50, ""));
-        let (_, input) = kit.asked.iter().rfind(|(to, _)| to == "pengine").expect("a request");
+        let (_, input) = kit.sent.iter().rfind(|(to, _)| to == "pengine").expect("a request");
         assert_eq!(input.matches("op-restart-digest=\"abc\"").count(), digests);
         assert_eq!(input.matches("op-force-restart=\" root \"").count(), digests);
     }
@@ -328,17 +328,17 @@ fn both_entries_of_a_probe_allow_a_reload() {
 /// [CTRL-71]
 #[test]
 fn the_scheduler_waits_for_an_absent_node_after_quorum_is_gained() {
-    let mut kit = Kit::decides();
-    kit.goes(3);
+    let mut kit = Kit::idle_dc();
+    kit.lose_node(3);
     kit.core.on_view(false, 8);
-    kit.pass(60);
+    kit.advance(60);
     let inputs = |kit: &Kit| kit.count("pengine", &["pe_calc"]);
     let before = inputs(&kit);
     kit.core.on_view(true, 12);
     kit.core.fsm.raise(crate::fsm::Signal::Calculate("a join"));
-    kit.pass(4);
+    kit.advance(4);
     assert_eq!(inputs(&kit), before);
-    kit.pass(2);
+    kit.advance(2);
     assert!(inputs(&kit) > before);
 }
 
@@ -347,10 +347,10 @@ fn the_scheduler_waits_for_an_absent_node_after_quorum_is_gained() {
 fn the_scheduler_waits_for_an_unseen_node_if_quorum_came_before_the_controller() {
     let mut kit = Kit::new();
     kit.core.nodes.with_cache(|peers| peers.get(4, Some("n4")));
-    kit.is_elected();
-    kit.pass(4);
+    kit.win_election();
+    kit.advance(4);
     assert_eq!(kit.count("pengine", &["pe_calc"]), 0);
-    kit.pass(2);
+    kit.advance(2);
     assert!(kit.count("pengine", &["pe_calc"]) > 0);
 }
 
@@ -361,8 +361,8 @@ fn only_a_former_member_gets_the_full_integration_timeout() {
         let mut kit = Kit::new();
         kit.states = format!("<node_state id='2' uname='n2' join='{join}' expected='member'/>");
         kit.silent.insert(2);
-        kit.is_elected();
-        kit.pass(11);
+        kit.win_election();
+        kit.advance(11);
         assert_eq!(kit.state() == State::Integration, waits, "{join}");
     }
 }

@@ -1,4 +1,4 @@
-//! [CTRL-46] Members of the cluster's group, who may connect and may not do everything.
+//! [CTRL-46] Members of the cluster group may connect, but only some of their requests are allowed.
 
 use messaging::ipc::{Codec, Flags};
 use sansio::edge::{Conn, Credentials, Input};
@@ -21,7 +21,7 @@ fn users_run_no_agents_and_send_nobody_away() {
         (message("req_shutdown", "crm_sys_to='crmd'", ""), "peer", "req_shutdown"),
     ] {
         for (uid, may) in [(0, true), (1000, false)] {
-            let mut kit = Kit::decides();
+            let mut kit = Kit::idle_dc();
             says(&mut kit, uid, &request);
             assert_eq!(kit.count(service, &[word]) > 0, may, "{uid} {request}");
         }
@@ -30,7 +30,7 @@ fn users_run_no_agents_and_send_nobody_away() {
 
 #[test]
 fn peers_hear_who_really_asks() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let head = "crm_sys_to='crmd' crm_host_to='n2' acl_target='root' crm_user='root'";
     says(&mut kit, 1000, &message("lrm_fail", head, ""));
     assert_eq!((kit.count("peer", &["lrm_fail"]), kit.count("peer", &["\"root\""])), (1, 0));
@@ -42,7 +42,7 @@ fn a_request_without_room_for_its_user_is_refused() {
     let plain = ha_xml::Document::parse(message("lrm_fail", head, "").as_bytes()).expect("XML");
     let room = 1024 - plain.root().attrs().count();
     let padding: String = (0..room).map(|number| format!(" a{number}=''")).collect();
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     says(&mut kit, 1000, &message("lrm_fail", &format!("{head}{padding}"), ""));
     assert_eq!((kit.count("peer", &["lrm_fail"]), kit.count("log", &["too many attr"])), (0, 1));
 }
@@ -51,18 +51,18 @@ fn a_request_without_room_for_its_user_is_refused() {
 fn results_come_from_executors() {
     let result = format!("<lrm_rsc_op transition-key='1:50:0:{UUID}' rc-code='0' op-status='0'/>");
     for (from, next) in [("a-client", 0), ("lrmd", 1)] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         kit.plan(&plan(50, &(start(1, 2, "") + &start(2, 3, "1"))));
         let head = format!("crm_sys_to='tengine' crm_sys_from='{from}'");
-        kit.hears(2, &message("lrm_invoke", &head, &result));
+        kit.receive(2, &message("lrm_invoke", &head, &result));
         assert_eq!(kit.count("peer", &["web2_start_0"]), next, "{from}");
     }
 }
 
 #[test]
 fn a_flood_of_results_ends_nobody() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     let results = "<lrm_rsc_op transition-key='x'/>".repeat(140_000);
-    kit.hears(2, &message("lrm_invoke", "crm_sys_to='tengine' crm_sys_from='lrmd'", &results));
+    kit.receive(2, &message("lrm_invoke", "crm_sys_to='tengine' crm_sys_from='lrmd'", &results));
     assert_eq!(kit.exit, None);
 }

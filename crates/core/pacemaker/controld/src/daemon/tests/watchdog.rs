@@ -21,25 +21,25 @@ fn awaits_approval(kit: &Kit) -> bool {
 
 #[test]
 pub(super) fn a_dc_without_sbd_stays_until_its_resources_have_stopped() {
-    assert!(awaits_approval(&fail_check(Kit::decides())));
+    assert!(awaits_approval(&fail_check(Kit::idle_dc())));
 }
 
 #[test]
 fn a_member_without_sbd_stays_down_after_the_approval() {
-    let mut kit = fail_check(Kit::follows());
-    kit.pass(3600);
+    let mut kit = fail_check(Kit::member());
+    kit.advance(3600);
     kit.input(Input::Stop);
     assert!(awaits_approval(&kit), "neither time nor the first SIGTERM escalates the shutdown");
-    kit.hears(2, &message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", ""));
-    kit.pass(30);
+    kit.receive(2, &message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", ""));
+    kit.advance(30);
     assert_eq!(kit.exit, Some(Exit::Fatal as u8));
 }
 
 #[test]
 fn a_starting_controller_without_sbd_asks_for_approval_too() {
-    let mut kit = fail_check(Kit::begins());
+    let mut kit = fail_check(Kit::starting());
     kit.core.on_joined(LocalNode { id: 1, name: "n1".into() });
-    kit.comes(1);
+    kit.add_node(1);
     kit.core.on_view(true, 1);
     kit.run();
     assert!(awaits_approval(&kit));

@@ -21,7 +21,7 @@ const NO_SUCH_OBJECT: i32 = -6;
 
 #[derive(Debug, Default)]
 pub(super) struct TicketSources {
-    /// By node name, what the join requests of this round have said. Upstream's say nothing.
+    /// By node name, what the join requests of this round have reported. Upstream's omit it.
     has_kept_quorum: BTreeMap<String, bool>,
     /// The call ID of the query for which the sync waits.
     query: Option<i32>,

@@ -27,8 +27,8 @@ pub(super) fn absent_nodes(view: DcView<'_>, options: &Options, cib: NodeRef<'_>
     corrected.chain(unconfirmed_down(view, options, cib)).collect()
 }
 
-/// Corrected states for joined members that the CIB expects down, because a late update of the
-/// previous DC says so. The scheduler would neither use such a node nor fence it.
+/// Corrected states for joined members that the CIB expects down because of a late update of the
+/// previous DC. The scheduler would neither use such a node nor fence it.
 pub(super) fn rejoined_members(view: DcView<'_>, cib: NodeRef<'_>) -> Vec<Document> {
     let expected_down = cluster_nodes(cib)
         .filter(|state| state.join() == Some("member") && state.expected() == Some("down"));

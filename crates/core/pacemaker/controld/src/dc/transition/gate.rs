@@ -1,4 +1,4 @@
-//! Decides, during a pass over the graph, which actions may be initiated and who executes them.
+//! Decides, during a pass over the graph, which actions may be initiated and on which node.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -132,7 +132,7 @@ impl HistoryBatch {
         self.probes.filter(|(_, last)| now < *last + SURGE_GAP).map_or(0, |(count, _)| count)
     }
 
-    /// Empties the batch into one `<status>` element, with the requests that it stands for.
+    /// Empties the batch into one `<status>` element, with the requests that it combines.
     pub(super) fn take(&mut self) -> Option<(Document, Vec<RequestId>)> {
         self.deadline = None;
         let requests = std::mem::take(&mut self.requests);

@@ -1,70 +1,73 @@
-//! Actions of transitions, from the order to the history.
+//! The actions of transitions, from the request to the history entry.
 
 use super::bench::{AGENT, Bench, action};
 use crate::local_resources::Output;
 use crate::local_resources::op::{Agent, Op};
 
-/// Of entries of actions that do not recur.
+/// The parameter lists in the entry of a non-recurring action.
 const LISTS: &str = "op-force-restart=root op-secure-params=key";
 
 #[test]
 fn an_agent_is_asked_what_it_is_while_it_starts() {
     let mut bench = Bench::new();
-    bench.order("start", "port='80'");
+    bench.execute("start", "port='80'");
     assert_eq!(
-        bench.heard(),
+        bench.outputs(),
         ["describe /usr/lib/ocf/resource.d/heartbeat/Web", "cib web_last_0 start -1:193"]
     );
-    assert_eq!(bench.ends(0), "web start");
+    assert_eq!(bench.exit_agent(0), "web start");
     // The entry needs to know which parameters are private.
-    assert_eq!(bench.heard(), [""; 0]);
-    assert!(!bench.ours.wind_down(bench.now).is_over());
-    bench.describes(AGENT);
-    assert_eq!(bench.heard(), [format!("cib web_last_0 start 0:0 {LISTS}")]);
-    assert!(bench.ours.wind_down(bench.now).is_over());
+    assert_eq!(bench.outputs(), [""; 0]);
+    assert!(!bench.resources.wind_down(bench.now).is_complete());
+    bench.complete_metadata(AGENT);
+    assert_eq!(bench.outputs(), [format!("cib web_last_0 start 0:0 {LISTS}")]);
+    assert!(bench.resources.wind_down(bench.now).is_complete());
 }
 
 #[test]
 fn an_agent_that_says_nothing_costs_only_the_lists() {
     let mut bench = Bench::new();
-    bench.order("start", "");
-    bench.ends(0);
-    bench.describes("what?");
-    let heard = bench.heard();
-    assert!(heard.iter().any(|line| line.starts_with("log Unable to update metadata")));
-    assert_eq!(heard.last().map(String::as_str), Some("cib web_last_0 start 0:0"));
+    bench.execute("start", "");
+    bench.exit_agent(0);
+    bench.complete_metadata("what?");
+    let outputs = bench.outputs();
+    assert!(outputs.iter().any(|line| line.starts_with("log Unable to update metadata")));
+    assert_eq!(outputs.last().map(String::as_str), Some("cib web_last_0 start 0:0"));
 }
 
 #[test]
 pub(super) fn what_is_asked_of_a_resource_is_done_in_that_order() {
     let mut bench = Bench::new().running();
-    bench.order("start", "");
-    bench.order("stop", "");
-    assert_eq!((bench.ends(0), bench.ends(0)), ("web start".into(), "web stop".into()));
+    bench.execute("start", "");
+    bench.execute("stop", "");
+    assert_eq!((bench.exit_agent(0), bench.exit_agent(0)), ("web start".into(), "web stop".into()));
     let mut bench = Bench::new();
-    // Nobody knows yet by which name the agent reloads.
+    // The name of the agent's reload action is not known yet.
     for task in ["reload", "stop", "start"] {
-        bench.order(task, "");
+        bench.execute(task, "");
     }
-    bench.describes(AGENT);
-    assert_eq!([(); 3].map(|()| bench.ends(0)), ["web reload-agent", "web stop", "web start"]);
+    bench.complete_metadata(AGENT);
+    assert_eq!(
+        [(); 3].map(|()| bench.exit_agent(0)),
+        ["web reload-agent", "web stop", "web start"]
+    );
 }
 
 #[test]
 fn a_failure_is_there_twice_and_stays() {
     let mut bench = Bench::new().running();
-    bench.order("monitor", "CRM_meta_interval='10000'");
-    bench.ends(0);
-    bench.heard();
-    bench.pass(10_000);
-    bench.ends(7);
+    bench.execute("monitor", "CRM_meta_interval='10000'");
+    bench.exit_agent(0);
+    bench.outputs();
+    bench.advance(10_000);
+    bench.exit_agent(7);
     let reason = "exit-reason=so it is op-secure-params=key";
-    assert_eq!(bench.heard(), [format!("cib web_last_failure_0 monitor 0:7 {reason}")]);
-    bench.order("stop", "");
-    bench.ends(1);
+    assert_eq!(bench.outputs(), [format!("cib web_last_failure_0 monitor 0:7 {reason}")]);
+    bench.execute("stop", "");
+    bench.exit_agent(1);
     let reason = "1 0:1 exit-reason=so it is";
-    let heard = bench.heard();
-    let last = heard.last().expect("an entry");
+    let outputs = bench.outputs();
+    let last = outputs.last().expect("an entry");
     assert!(last.starts_with("cib web_last_failure_0 stop"), "{last}");
     assert!(
         last.contains("; web_last_0 stop") && last.ends_with("exit-reason=so it is"),
@@ -75,7 +78,7 @@ fn a_failure_is_there_twice_and_stays() {
 #[test]
 fn a_stop_gets_what_the_start_got() {
     let mut bench = Bench::new().running();
-    bench.order("stop", "port='8080' root='/b'");
+    bench.execute("stop", "port='8080' root='/b'");
     bench.settle();
     let env = &bench.agents[0].env;
     let value = |wanted: &str| env.iter().find(|(name, _)| name == wanted).map(|(_, v)| v.as_str());
@@ -86,30 +89,30 @@ fn a_stop_gets_what_the_start_got() {
 #[test]
 fn a_reload_has_the_name_that_the_agent_knows_and_is_recorded_as_a_start() {
     let mut bench = Bench::new().running();
-    bench.order("reload", "port='81'");
-    // It may have been replaced since.
-    bench.describes(AGENT);
-    assert_eq!(bench.ends(0), "web reload-agent");
-    let heard = bench.heard();
-    assert_eq!(heard.last(), Some(&format!("cib web_last_0 start 0:0 {LISTS}")));
+    bench.execute("reload", "port='81'");
+    // The agent may have been replaced since the start.
+    bench.complete_metadata(AGENT);
+    assert_eq!(bench.exit_agent(0), "web reload-agent");
+    let outputs = bench.outputs();
+    assert_eq!(outputs.last(), Some(&format!("cib web_last_0 start 0:0 {LISTS}")));
     let old = AGENT.replace("1.1", "1.0").replace("reload-agent", "reload");
     let mut bench = Bench::new();
-    bench.order("reload-agent", "");
+    bench.execute("reload-agent", "");
     assert_eq!(bench.agents.len(), 0);
-    bench.describes(&old);
-    assert_eq!(bench.ends(0), "web reload");
+    bench.complete_metadata(&old);
+    assert_eq!(bench.exit_agent(0), "web reload");
 }
 
 #[test]
 fn recurring_actions_end_before_the_resource_changes() {
     let mut bench = Bench::new().running();
-    bench.order("monitor", "CRM_meta_interval='10000'");
-    bench.ends(0);
-    bench.heard();
-    bench.order("stop", "");
-    assert_eq!(bench.ends(0), "web stop");
+    bench.execute("monitor", "CRM_meta_interval='10000'");
+    bench.exit_agent(0);
+    bench.outputs();
+    bench.execute("stop", "");
+    assert_eq!(bench.exit_agent(0), "web stop");
     assert_eq!(
-        bench.heard(),
+        bench.outputs(),
         ["cib web_last_0 stop -1:193", "cib web_last_0 stop 0:0"],
         "the entry of the monitor is the scheduler's to delete"
     );
@@ -119,17 +122,20 @@ fn recurring_actions_end_before_the_resource_changes() {
 fn a_cancelled_actions_entry_goes_with_it() {
     let cancel = "CRM_meta_operation='monitor' CRM_meta_interval='10000'";
     let mut bench = Bench::new().running();
-    bench.order("monitor", "CRM_meta_interval='10000'");
-    bench.ends(0);
-    bench.heard();
-    bench.order("cancel", cancel);
+    bench.execute("monitor", "CRM_meta_interval='10000'");
+    bench.exit_agent(0);
+    bench.outputs();
+    bench.execute("cancel", cancel);
     let entry = "<lrm_rsc_op call-id=\"5\" transition-key=\"4:2:0:dc\" id=\"web_monitor_10000\"/>";
-    assert_eq!(bench.heard(), [format!("cib-delete {entry}")]);
-    // Nobody knows of it any more: the transition is told so.
-    bench.order("cancel", cancel);
-    let heard = bench.heard();
-    assert!(heard[0].starts_with("cib-delete /cib/status/node_state[@uname='n1']"), "{heard:?}");
-    assert!(heard[1].starts_with("tell tengine@dc web_monitor_10000 monitor"), "{heard:?}");
+    assert_eq!(bench.outputs(), [format!("cib-delete {entry}")]);
+    // The monitor is unknown now, so the DC gets a direct reply.
+    bench.execute("cancel", cancel);
+    let outputs = bench.outputs();
+    assert!(
+        outputs[0].starts_with("cib-delete /cib/status/node_state[@uname='n1']"),
+        "{outputs:?}"
+    );
+    assert!(outputs[1].starts_with("tell tengine@dc web_monitor_10000 monitor"), "{outputs:?}");
 }
 
 /// [LRM-17]
@@ -137,27 +143,27 @@ fn a_cancelled_actions_entry_goes_with_it() {
 fn a_delayed_monitor_is_confirmed_at_once_and_leaves_no_pending_entry() {
     let mut bench = Bench::new().running();
     let delayed = "CRM_meta_interval='10000' CRM_meta_start_delay='30000'";
-    bench.order("monitor", delayed);
+    bench.execute("monitor", delayed);
     let is_confirmation = |it: &String| it.starts_with("tell tengine@dc web_monitor_10000");
-    assert!(bench.heard().iter().any(is_confirmation));
+    assert!(bench.outputs().iter().any(is_confirmation));
     // A second request leaves the monitor and its entry alone.
-    bench.order("monitor", delayed);
-    assert!(matches!(&bench.heard()[..], [only] if is_confirmation(only)));
-    bench.order("stop", "");
+    bench.execute("monitor", delayed);
+    assert!(matches!(&bench.outputs()[..], [only] if is_confirmation(only)));
+    bench.execute("stop", "");
     let is_deletion = |it: &String| it.starts_with("cib-delete <lrm_rsc_op call-id=\"-1\"");
-    assert!(bench.heard().iter().any(is_deletion));
+    assert!(bench.outputs().iter().any(is_deletion));
 }
 
 #[test]
 fn a_transition_hears_of_the_end_of_what_had_failed() {
     let mut bench = Bench::new().running();
-    bench.order("monitor", "CRM_meta_interval='10000'");
-    bench.ends(1);
-    bench.heard();
-    bench.order("cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
-    let heard = bench.heard();
-    assert_eq!(heard.len(), 2, "{heard:?}");
-    assert!(heard[1].starts_with("tell tengine@dc "), "{heard:?}");
+    bench.execute("monitor", "CRM_meta_interval='10000'");
+    bench.exit_agent(1);
+    bench.outputs();
+    bench.execute("cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
+    let outputs = bench.outputs();
+    assert_eq!(outputs.len(), 2, "{outputs:?}");
+    assert!(outputs[1].starts_with("tell tengine@dc "), "{outputs:?}");
 }
 
 /// [LRM-16]
@@ -165,14 +171,14 @@ fn a_transition_hears_of_the_end_of_what_had_failed() {
 pub(super) fn a_degraded_result_is_deleted_with_its_monitor() {
     for (code, is_deleted) in [(190, true), (191, true), (1, false)] {
         let mut bench = Bench::new().running();
-        bench.order("monitor", "CRM_meta_interval='10000'");
-        bench.ends(code);
-        bench.heard();
-        bench.order("cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
-        let heard = bench.heard();
+        bench.execute("monitor", "CRM_meta_interval='10000'");
+        bench.exit_agent(code);
+        bench.outputs();
+        bench.execute("cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
+        let outputs = bench.outputs();
         let deletes = |it: &String| it.starts_with("cib-delete") && it.contains("last_failure_0");
-        assert_eq!(heard.iter().any(deletes), is_deleted, "{heard:?}");
-        assert!(heard.iter().any(|it| it.starts_with("tell tengine@dc ")), "{heard:?}");
+        assert_eq!(outputs.iter().any(deletes), is_deleted, "{outputs:?}");
+        assert!(outputs.iter().any(|it| it.starts_with("tell tengine@dc ")), "{outputs:?}");
     }
 }
 
@@ -180,24 +186,24 @@ pub(super) fn a_degraded_result_is_deleted_with_its_monitor() {
 fn notifications_are_answered_and_never_recorded() {
     let mut bench = Bench::new().running();
     let what = "CRM_meta_notify_type='pre' CRM_meta_notify_operation='stop'";
-    bench.order("notify", what);
-    bench.ends(1);
-    assert_eq!(bench.heard(), ["tell tengine@dc web_pre_notify_stop_0 notify 0:0"]);
+    bench.execute("notify", what);
+    bench.exit_agent(1);
+    assert_eq!(bench.outputs(), ["tell tengine@dc web_pre_notify_stop_0 notify 0:0"]);
 }
 
 #[test]
 pub(super) fn nothing_begins_in_a_node_that_leaves_or_has_no_cluster() {
     let mut bench = Bench::new().running();
-    bench.stand(|standing| standing.is_leaving = true);
-    bench.order("start", "");
-    let heard = bench.heard();
-    assert!(heard[0].contains("9:1 exit-reason=Not attempting start"), "{heard:?}");
-    bench.stand(|standing| standing.is_settled = false);
-    bench.order("promote", "");
-    let heard = bench.heard();
-    assert!(heard[0].contains("exit-reason=Controller cannot attempt"), "{heard:?}");
-    bench.order("stop", "");
-    assert_eq!(bench.ends(0), "web stop");
+    bench.set_state(|controller_state| controller_state.is_shutting_down = true);
+    bench.execute("start", "");
+    let outputs = bench.outputs();
+    assert!(outputs[0].contains("9:1 exit-reason=Not attempting start"), "{outputs:?}");
+    bench.set_state(|controller_state| controller_state.is_settled = false);
+    bench.execute("promote", "");
+    let outputs = bench.outputs();
+    assert!(outputs[0].contains("exit-reason=Controller cannot attempt"), "{outputs:?}");
+    bench.execute("stop", "");
+    assert_eq!(bench.exit_agent(0), "web stop");
 }
 
 #[test]
@@ -205,25 +211,25 @@ fn a_resource_that_says_too_little_is_refused() {
     let mut bench = Bench::new();
     let text = "<rsc_op operation='start' transition-key='1:1:0:dc'><primitive id='x' class='ocf' \
                 type='Web'/><attributes/></rsc_op>";
-    bench.say("lrm_invoke", "tengine", None, text);
-    let heard = bench.heard().join("\n");
-    assert!(heard.contains("4:6 exit-reason=Invalid resource definition"), "{heard}");
+    bench.send("lrm_invoke", "tengine", None, text);
+    let outputs = bench.outputs().join("\n");
+    assert!(outputs.contains("4:6 exit-reason=Invalid resource definition"), "{outputs}");
 }
 
 #[test]
 fn a_remote_node_hosts_no_connection() {
     let mut bench = Bench::new();
-    bench.ours.node.is_remote = true;
-    for (task, more, ends) in [
+    bench.resources.node.is_remote = true;
+    for (task, more, exit_agent) in [
         ("monitor", "probe", "r_last_0 monitor 0:7"),
         ("start", "", "r_last_failure_0 start 7:5 exit-reason=A remote node cannot host"),
         ("stop", "", "r_last_0 stop 0:0"),
     ] {
         let expected = if more.is_empty() { 0 } else { 7 };
         let text = action("r", task, expected, more).replace("heartbeat", "pacemaker");
-        bench.say("lrm_invoke", "tengine", None, &text.replace("'Web'", "'remote'"));
-        let heard = bench.heard();
-        assert!(heard.iter().any(|line| line.contains(ends)), "{task}: {heard:?}");
+        bench.send("lrm_invoke", "tengine", None, &text.replace("'Web'", "'remote'"));
+        let outputs = bench.outputs();
+        assert!(outputs.iter().any(|line| line.contains(exit_agent)), "{task}: {outputs:?}");
     }
     assert!(bench.agents.is_empty());
 }
@@ -232,22 +238,23 @@ fn a_remote_node_hosts_no_connection() {
 fn a_stop_does_not_overtake_the_start_that_waits_for_metadata() {
     let mut bench = Bench::new();
     for task in ["start", "stop"] {
-        bench.order(task, "");
-        bench.ends(0);
+        bench.execute(task, "");
+        bench.exit_agent(0);
     }
-    bench.describes(AGENT);
-    let ends: Vec<_> = bench.heard().into_iter().filter(|line| line.contains(" 0:0")).collect();
-    assert_eq!(ends, ["cib web_last_0 start 0:0", "cib web_last_0 stop 0:0"]);
+    bench.complete_metadata(AGENT);
+    let exit_agent: Vec<_> =
+        bench.outputs().into_iter().filter(|line| line.contains(" 0:0")).collect();
+    assert_eq!(exit_agent, ["cib web_last_0 start 0:0", "cib web_last_0 stop 0:0"]);
 }
 
 #[test]
 fn a_stop_gets_the_parameters_that_a_probe_found_active() {
     for (found, port) in [(0, "80"), (8, "80"), (1, "8080")] {
         let mut bench = Bench::new();
-        bench.order("monitor", "probe port='80'");
-        bench.describes(AGENT);
-        bench.ends(found);
-        bench.order("stop", "port='8080'");
+        bench.execute("monitor", "probe port='80'");
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(found);
+        bench.execute("stop", "port='8080'");
         bench.settle();
         let wanted = ("OCF_RESKEY_port".to_owned(), port.to_owned());
         assert!(bench.agents[0].env.contains(&wanted), "probe result {found}");
@@ -256,13 +263,19 @@ fn a_stop_gets_the_parameters_that_a_probe_found_active() {
 
 #[test]
 fn metadata_is_read_in_the_inherited_environment() {
-    let mut ours = Bench::new().ours;
+    let mut resources = Bench::new().resources;
     let variables = [("PATH", "/opt/bin"), ("OCF_RA_PATH", "/opt/ocf")]
         .map(|(name, value)| (name.to_owned(), value.to_owned()));
-    ours.inherit_environment(&variables);
-    ours.ask_agent(&Agent { class: "ocf".into(), provider: Some("p".into()), name: "Web".into() });
-    let Some(Output::Describe(question)) = ours.poll_output() else { panic!("no agent is run") };
-    let spawn = &question.programs[0];
+    resources.inherit_environment(&variables);
+    resources.query_metadata(&Agent {
+        class: "ocf".into(),
+        provider: Some("p".into()),
+        name: "Web".into(),
+    });
+    let Some(Output::QueryMetadata(query)) = resources.poll_output() else {
+        panic!("no agent is run")
+    };
+    let spawn = &query.programs[0];
     let paths: Vec<_> = spawn.env.iter().filter(|(name, _)| name == "PATH").collect();
     assert_eq!((spawn.program.as_str(), paths), ("/opt/ocf/p/Web", vec![&variables[0]]));
 }
@@ -270,11 +283,11 @@ fn metadata_is_read_in_the_inherited_environment() {
 #[test]
 fn only_the_last_lines_of_a_long_output_are_logged() {
     let bench = Bench::new();
-    let (mut ours, now) = (bench.ours, bench.now);
+    let (mut resources, now) = (bench.resources, bench.now);
     let output = Some("y\n".repeat(5000) + "the cause\n");
     let op = Op { rsc: "web".into(), action: "stop".into(), exit: 1, output, ..Op::default() };
-    ours.ended(now, op, None, None);
-    let lines: Vec<String> = std::iter::from_fn(|| ours.poll_output())
+    resources.on_result(now, op, None, None);
+    let lines: Vec<String> = std::iter::from_fn(|| resources.poll_output())
         .filter_map(|output| match output {
             Output::Log { text, .. } if text.starts_with("web_stop_0@n1") => Some(text),
             _ => None,
@@ -292,14 +305,14 @@ pub(super) fn an_action_on_an_instance_gets_its_parameters() {
     for ((first, code), is_queued) in firsts.into_iter().flat_map(|it| [(it, false), (it, true)]) {
         for then in ["stop", "demote", "notify"] {
             let mut bench = Bench::new();
-            bench.order(first, "port='80'");
-            bench.describes(AGENT);
+            bench.execute(first, "port='80'");
+            bench.complete_metadata(AGENT);
             if !is_queued {
-                bench.ends(code);
+                bench.exit_agent(code);
             }
-            bench.order(then, "port='8080'");
+            bench.execute(then, "port='8080'");
             if is_queued {
-                bench.ends(code);
+                bench.exit_agent(code);
             }
             bench.settle();
             let wanted = ("OCF_RESKEY_port".to_owned(), "80".to_owned());
@@ -312,9 +325,11 @@ pub(super) fn an_action_on_an_instance_gets_its_parameters() {
 #[test]
 pub(super) fn notifications_run_during_a_join() {
     let mut bench = Bench::new().running();
-    bench.stand(|standing| (standing.is_settled, standing.is_leaving) = (false, true));
-    bench.order("notify", "");
-    assert_eq!(bench.ends(0), "web notify");
+    bench.set_state(|controller_state| {
+        (controller_state.is_settled, controller_state.is_shutting_down) = (false, true);
+    });
+    bench.execute("notify", "");
+    assert_eq!(bench.exit_agent(0), "web notify");
 }
 
 /// [LRM-15]
@@ -322,13 +337,16 @@ pub(super) fn notifications_run_during_a_join() {
 pub(super) fn a_reload_keeps_the_role_in_the_history() {
     let mut bench = Bench::new().running();
     for (change, recorded) in [("promote", "promote"), ("demote", "start")] {
-        bench.order(change, "");
-        bench.ends(0);
+        bench.execute(change, "");
+        bench.exit_agent(0);
         for _ in 0..2 {
-            bench.order("reload", "port='81'");
-            bench.describes(AGENT);
-            bench.ends(0);
-            assert_eq!(bench.heard().pop(), Some(format!("cib web_last_0 {recorded} 0:0 {LISTS}")));
+            bench.execute("reload", "port='81'");
+            bench.complete_metadata(AGENT);
+            bench.exit_agent(0);
+            assert_eq!(
+                bench.outputs().pop(),
+                Some(format!("cib web_last_0 {recorded} 0:0 {LISTS}"))
+            );
         }
     }
 }
@@ -338,15 +356,15 @@ pub(super) fn a_reload_keeps_the_role_in_the_history() {
 fn a_stop_does_not_get_the_parameters_that_a_start_rejected() {
     for (code, port) in [(1, "bad"), (2, "80"), (5, "80"), (6, "80")] {
         let mut bench = Bench::new();
-        bench.order("start", "port='80'");
-        bench.describes(AGENT);
-        bench.ends(0);
-        bench.order("stop", "port='bad'");
-        bench.ends(0);
-        bench.order("start", "port='bad'");
-        bench.describes(AGENT);
-        bench.ends(code);
-        bench.order("stop", "port='bad'");
+        bench.execute("start", "port='80'");
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(0);
+        bench.execute("stop", "port='bad'");
+        bench.exit_agent(0);
+        bench.execute("start", "port='bad'");
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(code);
+        bench.execute("stop", "port='bad'");
         bench.settle();
         let wanted = ("OCF_RESKEY_port".to_owned(), port.to_owned());
         assert!(bench.agents[0].env.contains(&wanted), "the start returned {code}");

@@ -1,4 +1,4 @@
-//! One node without a machine: our resources, an executor, and their agents.
+//! A simulated node: the controller's `LocalResources`, an executor core, and their agents.
 
 use std::collections::VecDeque;
 
@@ -11,28 +11,30 @@ use sansio::edge::{
 };
 use sansio::{Core, Mono, Now, Wall};
 
-use crate::local_resources::{Asker, Invocation, LocalResources, Node, Output, Standing};
+use crate::local_resources::{
+    ControllerState, Invocation, LocalResources, Node, Output, Requester,
+};
 
-const US: Conn = Conn(1 << 32);
+const CONTROLLER: Conn = Conn(1 << 32);
 
-/// An agent of OCF 1.1 with parameters of all kinds.
+/// The metadata of an OCF 1.1 agent with a reloadable, a plain and a private parameter.
 pub(super) const AGENT: &str = "<resource-agent name='Web'><version>1.1</version><parameters>\
     <parameter name='port' reloadable='1'/><parameter name='root'/>\
     <parameter name='key' private='1' reloadable='1'/></parameters>\
     <actions><action name='reload-agent'/></actions></resource-agent>";
 
 pub(super) struct Bench {
-    pub(super) ours: LocalResources,
-    theirs: Executor,
+    pub(super) resources: LocalResources,
+    executor: Executor,
     codec: Codec,
     pub(super) now: Now,
-    /// What we wanted of others than the executor, one line each.
-    pub(super) wanted: Vec<String>,
-    /// Agents that run.
+    /// The outputs that were not for the executor, as one line each.
+    pub(super) lines: Vec<String>,
+    /// The running agents.
     pub(super) agents: VecDeque<Spawn>,
-    /// Numbers of open questions to agents.
-    pub(super) questions: Vec<u64>,
-    /// Numbers of requests to the CIB daemon.
+    /// The IDs of the running metadata queries.
+    pub(super) metadata_queries: Vec<u64>,
+    /// The IDs of the requests to the CIB manager.
     pub(super) written: Vec<u64>,
 }
 
@@ -49,13 +51,13 @@ impl Bench {
         let config = Config { places, buffer: codec.buffer, ..Config::default() };
         let node = Node { name: "n1".into(), id: "1".into(), is_remote: false };
         let mut bench = Self {
-            ours: LocalResources::new(node),
-            theirs: Executor::new(now, config),
+            resources: LocalResources::new(node),
+            executor: Executor::new(now, config),
             codec,
             now,
-            wanted: Vec::new(),
+            lines: Vec::new(),
             agents: VecDeque::new(),
-            questions: Vec::new(),
+            metadata_queries: Vec::new(),
             written: Vec::new(),
         };
         bench.connect();
@@ -64,42 +66,47 @@ impl Bench {
 
     /// Replaces the controller, and keeps the executor.
     pub(super) fn restart_controller(&mut self) {
-        self.theirs.handle(self.now, Input::Closed { conn: US, why: String::new() });
-        self.ours = LocalResources::new(self.ours.node.clone());
+        self.executor.handle(self.now, Input::Closed { conn: CONTROLLER, why: String::new() });
+        self.resources = LocalResources::new(self.resources.node.clone());
         self.connect();
     }
 
     fn connect(&mut self) {
-        self.stand(|_| {});
+        self.set_state(|_| {});
         let peer = Credentials { pid: 7, uid: 0, gid: 0 };
         let service = "lrmd".to_owned();
-        self.theirs.handle(self.now, Input::Accepted { conn: US, service, peer });
-        self.ours.connected(self.now);
+        self.executor.handle(self.now, Input::Accepted { conn: CONTROLLER, service, peer });
+        self.resources.on_connected(self.now);
         self.settle();
-        assert!(self.ours.is_ready());
-        self.wanted.clear();
+        assert!(self.resources.is_ready());
+        self.lines.clear();
     }
 
-    /// The controller of a member, but for this.
-    pub(super) fn stand(&mut self, but: impl Fn(&mut Standing)) {
-        let mut standing =
-            Standing { is_settled: true, dc_level: "3.19.6".into(), ..Standing::default() };
-        but(&mut standing);
-        self.ours.set_standing(standing);
+    /// Sets the state of a controller that has joined, modified by `change`.
+    pub(super) fn set_state(&mut self, change: impl Fn(&mut ControllerState)) {
+        let mut controller_state = ControllerState {
+            is_settled: true,
+            dc_feature_set: "3.19.6".into(),
+            ..ControllerState::default()
+        };
+        change(&mut controller_state);
+        self.resources.set_controller_state(controller_state);
     }
 
-    /// Lets both sides say all that they have to say.
+    /// Exchanges messages until neither side has an output left.
     pub(super) fn settle(&mut self) {
         loop {
-            if let Some(output) = self.ours.poll_output() {
-                self.take(output);
-            } else if let Some(output) = self.theirs.poll_output() {
+            if let Some(output) = self.resources.poll_output() {
+                self.handle_output(output);
+            } else if let Some(output) = self.executor.poll_output() {
                 match output {
                     Edge::Frame { frame, .. } => {
                         let read = self.codec.read(&frame).expect("well formed");
                         match frame.channel {
-                            Channel::Response => self.ours.response(self.now, read.id, &read.text),
-                            _ => self.ours.event(self.now, &read.text),
+                            Channel::Response => {
+                                self.resources.on_response(self.now, read.id, &read.text);
+                            }
+                            _ => self.resources.on_notification(self.now, &read.text),
                         }
                     }
                     Edge::Spawn(spawn) => self.agents.push_back(spawn),
@@ -111,15 +118,15 @@ impl Bench {
         }
     }
 
-    fn take(&mut self, output: Output) {
+    fn handle_output(&mut self, output: Output) {
         let line = match output {
-            Output::Ask { id, text } => {
+            Output::ExecutorRequest { id, text } => {
                 let frame = self.codec.request(id, Flags::CLIENT_RESPONSE, &text).expect("short");
-                return self.theirs.handle(self.now, Input::Frame { conn: US, frame });
+                return self.executor.handle(self.now, Input::Frame { conn: CONTROLLER, frame });
             }
-            Output::Describe(question) => {
-                self.questions.push(question.id);
-                format!("describe {}", question.programs[0].program)
+            Output::QueryMetadata(query) => {
+                self.metadata_queries.push(query.id);
+                format!("describe {}", query.programs[0].program)
             }
             Output::Cib(request) => {
                 self.written.push(request.id);
@@ -137,55 +144,55 @@ impl Bench {
                     }
                 }
             }
-            Output::Tell(answer) => {
+            Output::Reply(answer) => {
                 let host = answer.host.unwrap_or("dc".into());
                 let data = answer.data.map(|data| entries(&data.0)).unwrap_or_default();
                 format!("tell {}@{host} {data}", answer.system)
             }
             Output::Log { level, text } if level <= Level::Warning => format!("log {text}"),
             Output::Log { .. } => return,
-            Output::Refresh => "refresh".to_owned(),
+            Output::TriggerScheduler => "refresh".to_owned(),
             other => format!("{other:?}"),
         };
-        self.wanted.push(line);
+        self.lines.push(line);
     }
 
-    /// What was wanted since the last look.
-    pub(super) fn heard(&mut self) -> Vec<String> {
+    /// Takes the output lines since the last call.
+    pub(super) fn outputs(&mut self) -> Vec<String> {
         self.settle();
-        std::mem::take(&mut self.wanted)
+        std::mem::take(&mut self.lines)
     }
 
-    /// An action of a transition on the resource `web`.
-    pub(super) fn order(&mut self, task: &str, more: &str) {
-        self.order_of("web", task, more);
+    /// Requests an action on the resource `web`, as a transition does.
+    pub(super) fn execute(&mut self, task: &str, more: &str) {
+        self.execute_on("web", task, more);
     }
 
-    pub(super) fn order_of(&mut self, rsc: &str, task: &str, more: &str) {
+    pub(super) fn execute_on(&mut self, rsc: &str, task: &str, more: &str) {
         let expected = if more.contains("probe") { 7 } else { 0 };
-        self.say("lrm_invoke", "tengine", None, &action(rsc, task, expected, more));
+        self.send("lrm_invoke", "tengine", None, &action(rsc, task, expected, more));
     }
 
-    /// A message about resources.
-    pub(super) fn say(&mut self, task: &str, system: &str, user: Option<&str>, action: &str) {
-        let asker = Asker {
+    /// Delivers a message about resources.
+    pub(super) fn send(&mut self, task: &str, system: &str, user: Option<&str>, action: &str) {
+        let requester = Requester {
             system: system.to_owned(),
             host: Some("n2".to_owned()),
             user: user.map(str::to_owned),
         };
         let doc = Document::parse(action.as_bytes()).expect("XML");
-        let request = Invocation { task, asker: &asker, action: Some(doc.root()) };
-        self.ours.invoke(self.now, &request);
+        let request = Invocation { task, requester: &requester, action: Some(doc.root()) };
+        self.resources.invoke(self.now, &request);
         self.settle();
     }
 
-    /// The agent that runs first ends with this status; says which and what it did.
-    pub(super) fn ends(&mut self, code: i32) -> String {
+    /// Makes the oldest running agent exit with this status. Returns its resource and action.
+    pub(super) fn exit_agent(&mut self, code: i32) -> String {
         self.settle();
         let spawn = self.agents.pop_front().expect("an agent runs");
         let said = Said { stderr: b"ocf-exit-reason:so it is\n".to_vec(), ..Said::default() };
         let event = ChildEvent::Exited { code, said };
-        self.theirs.handle(self.now, Input::Child { child: spawn.child, event });
+        self.executor.handle(self.now, Input::Child { child: spawn.child, event });
         self.settle();
         let value = |wanted: &str| {
             let found = spawn.env.iter().find(|(name, _)| name == wanted);
@@ -194,38 +201,38 @@ impl Bench {
         format!("{} {}", value("OCF_RESOURCE_INSTANCE"), spawn.args.join(" "))
     }
 
-    /// An agent says what it is, as far as it has been asked.
-    pub(super) fn describes(&mut self, text: &str) {
+    /// Completes all running metadata queries with this output.
+    pub(super) fn complete_metadata(&mut self, text: &str) {
         self.settle();
-        for id in std::mem::take(&mut self.questions) {
+        for id in std::mem::take(&mut self.metadata_queries) {
             let said = Said { stdout: text.as_bytes().to_vec(), ..Said::default() };
-            self.ours.described(self.now, id, &ChildEvent::Exited { code: 0, said });
+            self.resources.on_metadata(self.now, id, &ChildEvent::Exited { code: 0, said });
         }
         self.settle();
     }
 
-    /// A resource that runs and is known, with nothing left to hear.
+    /// Starts the resource `web`, and discards the outputs.
     pub(super) fn running(mut self) -> Self {
-        self.order("start", "port='80' root='/a' key='secret'");
-        self.describes(AGENT);
-        self.ends(0);
-        self.heard();
+        self.execute("start", "port='80' root='/a' key='secret'");
+        self.complete_metadata(AGENT);
+        self.exit_agent(0);
+        self.outputs();
         self
     }
 
-    /// Lets time pass, and agents that are due begin.
-    pub(super) fn pass(&mut self, ms: u64) {
+    /// Advances the clock, which starts the recurring actions that become due.
+    pub(super) fn advance(&mut self, ms: u64) {
         let end = Mono(self.now.mono.0 + ms * 1_000_000);
-        while let Some(due) = self.theirs.poll_timeout().filter(|due| *due <= end) {
+        while let Some(due) = self.executor.poll_timeout().filter(|due| *due <= end) {
             self.now.mono = due.max(self.now.mono);
-            self.theirs.handle_timeout(self.now);
+            self.executor.handle_timeout(self.now);
             self.settle();
         }
         self.now.mono = end;
     }
 }
 
-/// `<rsc_op>` as a transition has it.
+/// An `<rsc_op>` of a transition graph.
 pub(super) fn action(rsc: &str, task: &str, expected: i32, more: &str) -> String {
     let more = more.replace("probe", "");
     format!(
@@ -235,8 +242,8 @@ pub(super) fn action(rsc: &str, task: &str, expected: i32, more: &str) -> String
     )
 }
 
-/// The history entries of a document: `id task status:exit reason`, and which
-/// lists of parameters there are.
+/// The history entries of a document, each as `id task status:exit`, followed by its exit reason
+/// and its lists of parameters.
 fn entries(doc: &Document) -> String {
     let all = doc.root().descendants().filter(|node| node.is_element() && node.is("lrm_rsc_op"));
     let all = all.map(|entry| {

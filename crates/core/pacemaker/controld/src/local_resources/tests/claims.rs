@@ -6,12 +6,12 @@ use ha_xml::Document;
 use super::bench::{AGENT, Bench};
 
 pub(super) fn shown_claim(bench: &mut Bench) -> Option<cib_status::ClaimEntry> {
-    let lrm = bench.ours.history(bench.now);
+    let lrm = bench.resources.history(bench.now);
     History::all_in(lrm.0.root()).next()?.last()?.claim()
 }
 
 fn port_of_next_agent(bench: &mut Bench) -> String {
-    bench.describes(AGENT);
+    bench.complete_metadata(AGENT);
     let environment = &bench.agents.front().expect("an agent runs").env;
     environment.iter().find(|(name, _)| name == "OCF_RESKEY_port").expect("a port").1.clone()
 }
@@ -21,11 +21,11 @@ pub(super) fn a_restarted_controller_reports_and_probes_the_claimed_service() {
     let mut bench = Bench::new().running();
     bench.restart_controller();
     assert!(shown_claim(&mut bench).is_some());
-    bench.order("monitor", "probe port='81' root='/a' key='secret'");
+    bench.execute("monitor", "probe port='81' root='/a' key='secret'");
     assert_eq!(port_of_next_agent(&mut bench), "80");
-    bench.ends(7);
+    bench.exit_agent(7);
     assert_eq!(port_of_next_agent(&mut bench), "81");
-    bench.ends(7);
+    bench.exit_agent(7);
     bench.restart_controller();
     assert_eq!(shown_claim(&mut bench), None);
 }
@@ -33,14 +33,14 @@ pub(super) fn a_restarted_controller_reports_and_probes_the_claimed_service() {
 #[test]
 fn a_cleanup_frees_a_resource_whose_parameters_were_wrong() {
     let mut bench = Bench::new().running();
-    bench.order("stop", "");
-    bench.ends(6);
-    bench.say("lrm_delete", "crm_resource", None, &super::bench::action("web", "delete", 0, ""));
-    bench.order("monitor", "probe port='81' root='/a' key='secret'");
-    bench.describes(AGENT);
-    bench.ends(7);
-    bench.ends(6);
-    assert!(bench.heard().last().is_some_and(|line| line.contains("web_last_0 monitor 0:7")));
+    bench.execute("stop", "");
+    bench.exit_agent(6);
+    bench.send("lrm_delete", "crm_resource", None, &super::bench::action("web", "delete", 0, ""));
+    bench.execute("monitor", "probe port='81' root='/a' key='secret'");
+    bench.complete_metadata(AGENT);
+    bench.exit_agent(7);
+    bench.exit_agent(6);
+    assert!(bench.outputs().last().is_some_and(|line| line.contains("web_last_0 monitor 0:7")));
     bench.restart_controller();
     assert_eq!(shown_claim(&mut bench), None);
 }
@@ -49,33 +49,35 @@ fn a_cleanup_frees_a_resource_whose_parameters_were_wrong() {
 fn a_probe_that_finds_a_claimed_promotion_ended_is_no_failure() {
     let mut bench = Bench::new().running();
     let probe = super::bench::action("web", "monitor", 8, "port='80' root='/a' key='secret'");
-    bench.say("lrm_invoke", "tengine", None, &probe);
-    bench.describes(AGENT);
-    bench.ends(0);
-    let history = bench.ours.history(bench.now).to_string();
+    bench.send("lrm_invoke", "tengine", None, &probe);
+    bench.complete_metadata(AGENT);
+    bench.exit_agent(0);
+    let history = bench.resources.history(bench.now).to_string();
     assert!(history.contains("transition-magic=\"0:0;4:2:7:dc\""), "{history}");
 }
 
 #[test]
 fn a_probe_does_not_clear_a_failed_stop() {
     let mut bench = Bench::new().running();
-    bench.order("stop", "");
-    bench.ends(1);
+    bench.execute("stop", "");
+    bench.exit_agent(1);
     bench.restart_controller();
-    bench.order("monitor", "probe port='80' root='/a' key='secret'");
-    bench.describes(AGENT);
-    bench.ends(7);
-    let heard = bench.heard().join("\n");
-    assert!(heard.contains("web_last_failure_0 monitor 0:1"), "{heard}");
+    bench.execute("monitor", "probe port='80' root='/a' key='secret'");
+    bench.complete_metadata(AGENT);
+    bench.exit_agent(7);
+    let outputs = bench.outputs().join("\n");
+    assert!(outputs.contains("web_last_failure_0 monitor 0:1"), "{outputs}");
 }
 
 #[test]
 pub(super) fn a_history_that_differs_from_the_results_is_corrected() {
     let mut bench = Bench::new().running();
-    let current = bench.ours.history(bench.now).to_string();
+    let current = bench.resources.history(bench.now).to_string();
     let mut compare = |text: &str| {
-        bench.ours.reconcile(bench.now, Some(Document::parse(text.as_bytes()).unwrap().root()));
-        bench.heard().join("\n")
+        bench
+            .resources
+            .reconcile(bench.now, Some(Document::parse(text.as_bytes()).unwrap().root()));
+        bench.outputs().join("\n")
     };
     assert_eq!(compare(&current), "");
     assert!(compare("<lrm/>").contains("web_last_0 start 0:0"));
@@ -90,11 +92,11 @@ fn an_arriving_service_keeps_its_parameters() {
     for (task, port) in [("migrate_from", "80"), ("stop", "80"), ("start", "81")] {
         let mut bench = Bench::new();
         let arrival = super::bench::action("web", "migrate_from", 0, "port='80'");
-        bench.say(crate::local_resources::EXPECT_ARRIVAL, "tengine", None, &arrival);
+        bench.send(crate::local_resources::EXPECT_ARRIVAL, "tengine", None, &arrival);
         assert!(bench.agents.is_empty());
-        bench.order(task, "port='81'");
+        bench.execute(task, "port='81'");
         if task != "stop" {
-            bench.describes(AGENT);
+            bench.complete_metadata(AGENT);
         }
         let environment = &bench.agents.front().expect("an agent runs").env;
         assert!(environment.contains(&("OCF_RESKEY_port".into(), port.into())), "{task}");

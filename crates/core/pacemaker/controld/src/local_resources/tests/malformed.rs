@@ -1,11 +1,10 @@
-//! Messages that nobody should send.
+//! Malformed requests and executor messages.
 
 use sansio::Rng;
 
 use super::bench::{Bench, action};
 
-/// Requests and the executor's texts, changed at random: nothing panics, and the
-/// next honest request is served.
+/// Randomly corrupted messages cause no panic, not even in a valid request that follows them.
 #[test]
 fn what_is_garbled_harms_nobody_else() {
     let mut rng = Rng::new(7);
@@ -14,11 +13,11 @@ fn what_is_garbled_harms_nobody_else() {
                  lrmd_rsc_interval='0' lrmd_timeout='5'><attributes a='b'/></lrmd_notify>";
     for _ in 0..300 {
         let mut bench = Bench::new();
-        bench.order("start", "");
+        bench.execute("start", "");
         for _ in 0..5 {
             let mut text = action("web", "start", 0, "CRM_meta_interval='5'").into_bytes();
-            let mut said = event.as_bytes().to_vec();
-            for bytes in [&mut text, &mut said] {
+            let mut message = event.as_bytes().to_vec();
+            for bytes in [&mut text, &mut message] {
                 for _ in 0..=rng.below(3) {
                     let at = usize::try_from(rng.below(bytes.len() as u64)).expect("small");
                     bytes[at] = b"<>'0-9/ax :;"[usize::try_from(rng.below(12)).expect("small")];
@@ -28,14 +27,14 @@ fn what_is_garbled_harms_nobody_else() {
                 let task = ["lrm_invoke", "lrm_delete", "lrm_fail", "reprobe"];
                 let task = task[usize::try_from(rng.below(4)).expect("small")];
                 let text = String::from_utf8(text).expect("it was parsed");
-                bench.say(task, "crm_resource", None, &text);
+                bench.send(task, "crm_resource", None, &text);
             }
-            bench.ours.event(bench.now, &said);
+            bench.resources.on_notification(bench.now, &message);
             let id = i32::try_from(rng.below(9)).expect("small");
-            bench.ours.response(bench.now, id, &said);
+            bench.resources.on_response(bench.now, id, &message);
             bench.settle();
         }
-        bench.order_of("honest", "monitor", "probe");
-        let _ = bench.heard();
+        bench.execute_on("honest", "monitor", "probe");
+        let _ = bench.outputs();
     }
 }

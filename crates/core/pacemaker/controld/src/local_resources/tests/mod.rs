@@ -1,15 +1,14 @@
-//! Conversations between the controller's part, a true executor and agents that
-//! do as they are told.
+//! Tests of `LocalResources` against a real executor core with scripted agents.
 
 mod actions;
 mod bench;
 mod claims;
+mod deletion;
 mod lifecycle;
 mod malformed;
 mod recorded;
-mod deletion;
 
-/// Every planted mistake makes one of the rules' tests fail.
+/// Each mutant must make one of the rules' tests fail.
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {

@@ -1,4 +1,4 @@
-//! Who may, what runs, and in which order.
+//! Authorization, and the execution and ordering of agents' actions.
 
 use super::*;
 
@@ -16,8 +16,8 @@ fn an_agent_is_looked_for_in_each_folder_and_told_what_to_do() {
     bench.input(Input::Child { child: first.child, event });
     let second = bench.spawned().remove(0);
     assert_eq!(second.program, "/more/heartbeat/Dummy");
-    bench.ends(second.child, 0);
-    assert_eq!(bench.told(), [format!("start {call} 0/0 0")]);
+    bench.exit_agent(second.child, 0);
+    assert_eq!(bench.results(), [format!("start {call} 0/0 0")]);
 }
 
 /// [EXE-1]
@@ -36,15 +36,15 @@ fn privileges() {
         "ipc_fwd",
     ] {
         let text = exec("d", "start", 0).replace("lrmd_rsc_exec", op);
-        assert_eq!(bench.ask_as(LOW, &text), -13, "{op}");
+        assert_eq!(bench.request_as(UNPRIVILEGED, &text), -13, "{op}");
     }
     assert_eq!(bench.spawned(), []);
     let hello = "<lrmd_command lrmd_op='register' lrmd_protocol_version='1.1'/>";
-    assert_eq!(bench.ask_as(LOW, hello), 0);
-    assert_eq!(bench.ask_as(LOW, "<lrmd_command lrmd_op='lrmd_rsc_poke'/>"), 0);
+    assert_eq!(bench.request_as(UNPRIVILEGED, hello), 0);
+    assert_eq!(bench.request_as(UNPRIVILEGED, "<lrmd_command lrmd_op='lrmd_rsc_poke'/>"), 0);
 }
 
-/// [EXE-2] Whatever is asked, one action at a time.
+/// [EXE-2] A resource runs one action at a time.
 fn one_at_a_time() {
     let mut bench = Bench::new();
     bench.register("d", "ocf", "Dummy");
@@ -53,39 +53,39 @@ fn one_at_a_time() {
     bench.exec("d", "stop", 0);
     let start = bench.spawned();
     assert_eq!(start.len(), 1, "a start runs alone");
-    // The name stays busy when the resource is registered anew.
+    // The resource stays blocked when it is registered again.
     assert_eq!(bench.unregister("d"), -115);
     bench.register("d", "ocf", "Dummy");
     bench.exec("d", "monitor", 0);
     assert_eq!(bench.spawned().len(), 0, "an old start may still change the machine");
-    bench.ends(start[0].child, 0);
+    bench.exit_agent(start[0].child, 0);
     let probe = bench.spawned();
     assert_eq!(probe.len(), 1);
     bench.exec("d", "start", 0);
     assert_eq!(bench.spawned().len(), 0, "nothing begins beside a monitor");
-    bench.ends(probe[0].child, 7);
+    bench.exit_agent(probe[0].child, 7);
     assert_eq!(bench.spawned()[0].args, ["start"]);
 }
 
-/// [EXE-3] What is cancelled while it runs is over when it has ended.
-fn the_end_is_waited_for() {
+/// [EXE-3] A cancelled action blocks its resource until its agent has exited.
+fn cancellation_waits_for_exit() {
     let mut bench = Bench::new();
     bench.register("d", "ocf", "Dummy");
     for action in ["monitor", "reload"] {
         let call = bench.exec("d", action, 10_000);
         let child = bench.spawned()[0].child;
-        bench.told();
+        bench.results();
         assert_eq!(bench.cancel("d", action, 10_000), 0);
         assert_eq!(bench.killed(), [child]);
         bench.exec("d", "stop", 0);
-        assert_eq!((bench.spawned().len(), bench.told().len()), (0, 0), "{action} still runs");
+        assert_eq!((bench.spawned().len(), bench.results().len()), (0, 0), "{action} still runs");
         let event = ChildEvent::Signalled { signal: 9, said: Said::default() };
         bench.input(Input::Child { child, event });
-        assert_eq!(bench.told(), [format!("{action} {call} 0/1 0")]);
+        assert_eq!(bench.results(), [format!("{action} {call} 0/1 0")]);
         let stop = bench.spawned();
         assert_eq!(stop[0].args, ["stop"]);
-        bench.ends(stop[0].child, 0);
-        bench.told();
+        bench.exit_agent(stop[0].child, 0);
+        bench.results();
     }
 }
 
@@ -101,7 +101,7 @@ fn a_resource_has_one_action_at_a_time() {
 
 #[test]
 fn what_was_cancelled_stays_until_it_has_ended() {
-    the_end_is_waited_for();
+    cancellation_waits_for_exit();
 }
 
 #[test]
@@ -112,10 +112,10 @@ fn a_clock_that_is_set_back_keeps_no_monitor_waiting() {
     for _ in 0..3 {
         let child = bench.spawned().remove(0).child;
         bench.now.wall.0 -= 3600 * 1_000_000_000;
-        bench.ends(child, 0);
-        bench.pass(9_999);
+        bench.exit_agent(child, 0);
+        bench.advance(9_999);
         assert!(bench.spawned().is_empty(), "too early");
-        bench.pass(1);
+        bench.advance(1);
         assert_eq!(bench.outputs.iter().filter(|o| matches!(o, Output::Spawn(_))).count(), 1);
     }
 }
@@ -123,13 +123,13 @@ fn a_clock_that_is_set_back_keeps_no_monitor_waiting() {
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
-    // What ends mean has tests of its own.
+    // The mapping of exits and of unit states has its own tests.
     let elsewhere = ["EXE-4/", "EXE-14/"];
     let is_here = |mutant: &&&str| !elsewhere.iter().any(|other| mutant.starts_with(other));
     for mutant in crate::MUTANTS.iter().filter(is_here) {
         sansio::mutant::set(Some(mutant));
         let stores = super::claims::a_claim_is_stored_before_the_agent_starts_and_until_it_stops;
-        let found = [privileges as fn(), one_at_a_time, the_end_is_waited_for, stores]
+        let found = [privileges as fn(), one_at_a_time, cancellation_waits_for_exit, stores]
             .into_iter()
             .any(|test| std::panic::catch_unwind(test).is_err());
         sansio::mutant::set(None);
@@ -144,18 +144,18 @@ fn recurring_actions_come_again_after_their_end() {
     let call = bench.exec("d", "monitor", 10_000);
     let mut child = bench.spawned()[0].child;
     for round in 0..3 {
-        bench.pass(3_000);
-        bench.ends(child, 0);
-        assert_eq!(bench.told(), [format!("monitor {call} 0/0 0")], "round {round}");
-        bench.pass(9_999);
+        bench.advance(3_000);
+        bench.exit_agent(child, 0);
+        assert_eq!(bench.results(), [format!("monitor {call} 0/0 0")], "round {round}");
+        bench.advance(9_999);
         assert_eq!(bench.spawned().len(), 0);
-        bench.pass(1);
+        bench.advance(1);
         child = bench.spawned().remove(0).child;
     }
     // A clock that is set back an hour changes nothing.
     bench.now.wall = Wall(bench.now.wall.0 - 3_600_000_000_000);
-    bench.ends(child, 7);
-    bench.pass(10_000);
+    bench.exit_agent(child, 7);
+    bench.advance(10_000);
     assert_eq!(bench.spawned().len(), 1);
 }
 
@@ -165,12 +165,12 @@ fn a_client_that_leaves_takes_its_recurring_actions_along() {
     let text = "<lrmd_command lrmd_op='lrmd_rsc_register' lrmd_callopt='3'><lrmd_calldata><lrmd_rsc \
                 lrmd_rsc_id='d' lrmd_class='ocf' lrmd_provider='x' lrmd_type='y'/></lrmd_calldata>\
                 </lrmd_command>";
-    bench.ask(text);
+    bench.request(text);
     bench.exec("d", "monitor", 10_000);
     let child = bench.spawned()[0].child;
-    bench.ends(child, 0);
+    bench.exit_agent(child, 0);
     bench.input(Input::Closed { conn: ROOT, why: "gone".into() });
-    bench.pass(60_000);
+    bench.advance(60_000);
     assert_eq!(bench.spawned().len(), 0);
 }
 
@@ -179,20 +179,20 @@ fn a_stop_runs_also_without_its_secret() {
     let mut bench = Bench::new();
     bench.register("d", "ocf", "Dummy");
     let secret = |action| exec("d", action, 0).replace("a='b'", "a='lrm://'");
-    bench.ask(&secret("start"));
+    bench.request(&secret("start"));
     let start = bench.spawned().remove(0);
     assert_eq!(start.care.secrets[0].file, "/secrets/d/a");
     assert!(!format!("{:?}", start.env).contains("RESKEY_a"));
     let no_secret = || ChildEvent::NoSecret { why: "no file".into() };
     bench.input(Input::Child { child: start.child, event: no_secret() });
-    assert!(bench.told()[0].ends_with("2/0 0"));
-    bench.ask(&secret("stop"));
+    assert!(bench.results()[0].ends_with("2/0 0"));
+    bench.request(&secret("stop"));
     let stop = bench.spawned().remove(0);
     bench.input(Input::Child { child: stop.child, event: no_secret() });
     let again = bench.spawned().remove(0);
     assert!(again.env.contains(&("OCF_RESKEY_a".into(), "lrm://".into())));
-    bench.ends(again.child, 0);
-    assert!(bench.told()[0].ends_with("0/0 0"));
+    bench.exit_agent(again.child, 0);
+    assert!(bench.results()[0].ends_with("0/0 0"));
 }
 
 #[test]
@@ -205,7 +205,7 @@ fn a_result_that_is_too_long_is_told_without_its_output() {
     let noise = (0..2_000_000).map(|_| 33 + u8::try_from(rng.below(90)).expect("a byte")).collect();
     let said = Said { stdout: noise, ..Said::default() };
     bench.input(Input::Child { child, event: ChildEvent::Exited { code: 0, said } });
-    assert_eq!(bench.told(), ["start 2 0/0 0"]);
+    assert_eq!(bench.results(), ["start 2 0/0 0"]);
 }
 
 #[test]
@@ -230,7 +230,7 @@ fn queues_are_bounded() {
 fn a_watchdog_that_is_too_slow_ends_the_daemon_for_good() {
     let check = |value: &str| {
         let mut bench = Bench::new();
-        bench.ask(&format!(
+        bench.request(&format!(
             "<lrmd_command lrmd_op='lrmd_check'><lrmd_calldata><lrmd_op lrmd_watchdog='{value}'/>\
              </lrmd_calldata></lrmd_command>"
         ));
@@ -266,10 +266,10 @@ fn hostile_requests_change_nothing_and_never_panic() {
             }
         }
         let frame = bench.codec.request(1, Flags::CLIENT_RESPONSE, &text).expect("short");
-        let conn = if round % 2 == 0 { ROOT } else { LOW };
+        let conn = if round % 2 == 0 { ROOT } else { UNPRIVILEGED };
         bench.input(Input::Frame { conn, frame });
         for spawn in bench.spawned() {
-            bench.ends(spawn.child, 0);
+            bench.exit_agent(spawn.child, 0);
         }
         bench.outputs.clear();
     }

@@ -5,7 +5,7 @@ use sansio::edge::{Input, Output, Spawn};
 use super::Bench;
 
 fn send(bench: &mut Bench, number: u32) -> i32 {
-    bench.ask(&format!(
+    bench.request(&format!(
         "<lrmd_command lrmd_op='lrmd_alert_exec'><lrmd_calldata><lrmd_alert lrmd_alert_id='a' \
          lrmd_alert_path='/a' lrmd_timeout='30000'><attributes CRM_alert_rsc='{number}'/>\
          </lrmd_alert></lrmd_calldata></lrmd_command>"
@@ -30,7 +30,7 @@ fn a_burst_is_delivered_in_order_even_during_shutdown() {
         assert!(!bench.outputs.contains(&Output::Exit { code: 0 }));
         assert_eq!(variable(&started[at], "CRM_alert_rsc"), number);
         assert_eq!(variable(&started[at], "CRM_alert_node_sequence"), number);
-        bench.ends(started[at].child, 0);
+        bench.exit_agent(started[at].child, 0);
         started.extend(bench.spawned());
     }
     assert_eq!(started.len(), 700);

@@ -6,14 +6,14 @@ use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, Input, Listing, 
 
 use super::{Bench, ROOT};
 
-/// The executor's folder in /run.
+/// The executor's directory in /run.
 #[derive(Default)]
-struct Folder {
+struct RuntimeDir {
     files: BTreeMap<String, Vec<u8>>,
     is_full: bool,
 }
 
-impl Folder {
+impl RuntimeDir {
     /// Runs the executor's file programs until it has no more.
     fn serve(&mut self, bench: &mut Bench) {
         while let Some(at) = bench.outputs.iter().position(|it| matches!(it, Output::Files { .. }))
@@ -59,7 +59,7 @@ impl Folder {
         bench.exec("d", action, 0);
         self.serve(bench);
         let child = bench.spawned()[0].child;
-        bench.ends(child, 0);
+        bench.exit_agent(child, 0);
         self.serve(bench);
     }
 }
@@ -70,41 +70,44 @@ fn is_claimed(bench: &Bench) -> bool {
 
 #[test]
 pub(super) fn a_claim_is_stored_before_the_agent_starts_and_until_it_stops() {
-    let mut folder = Folder::default();
-    let mut first = folder.executor();
+    let mut directory = RuntimeDir::default();
+    let mut first = directory.executor();
     first.exec("d", "start", 0);
     assert!(first.spawned().is_empty());
-    folder.serve(&mut first);
+    directory.serve(&mut first);
     assert_eq!(first.spawned().len(), 1);
 
-    let mut second = folder.executor();
+    let mut second = directory.executor();
     assert!(is_claimed(&second));
-    folder.complete(&mut second, "stop");
-    assert!(!is_claimed(&folder.executor()));
+    directory.complete(&mut second, "stop");
+    assert!(!is_claimed(&directory.executor()));
 }
 
 #[test]
 fn a_full_folder_stops_no_agent() {
-    let mut folder = Folder::default();
-    let mut bench = folder.executor();
-    folder.is_full = true;
-    folder.complete(&mut bench, "start");
-    assert_eq!(bench.told().len(), 1);
+    let mut directory = RuntimeDir::default();
+    let mut bench = directory.executor();
+    directory.is_full = true;
+    directory.complete(&mut bench, "start");
+    assert_eq!(bench.results().len(), 1);
     assert!(is_claimed(&bench));
 }
 
 #[test]
 fn a_damaged_file_does_not_hide_the_others() {
-    let mut folder = Folder::default();
-    let mut bench = folder.executor();
-    folder.complete(&mut bench, "start");
-    folder.files.insert("claim-a".to_owned(), b"<cla".to_vec());
-    assert!(is_claimed(&folder.executor()));
+    let mut directory = RuntimeDir::default();
+    let mut bench = directory.executor();
+    directory.complete(&mut bench, "start");
+    directory.files.insert("claim-a".to_owned(), b"<cla".to_vec());
+    assert!(is_claimed(&directory.executor()));
 }
 
 #[test]
 fn only_a_privileged_client_reads_the_claims() {
     let mut bench = Bench::new();
     let request = "<lrmd_command lrmd_op='lrmd_get_claims'/>";
-    assert_eq!((bench.ask_as(ROOT, request), bench.ask_as(super::LOW, request)), (0, -13));
+    assert_eq!(
+        (bench.request_as(ROOT, request), bench.request_as(super::UNPRIVILEGED, request)),
+        (0, -13)
+    );
 }

@@ -1,10 +1,10 @@
-//! Fence devices: what the fencer is asked, and what its answers become.
+//! Fence devices: the requests to the fencer, and the results of its replies.
 
 use super::*;
 
 impl Bench {
-    /// What the fencer is asked since the last look.
-    fn asked(&mut self) -> Vec<(Conn, i32, String)> {
+    /// Takes the requests that were sent to the fencer since the last call.
+    fn fencer_requests(&mut self) -> Vec<(Conn, i32, String)> {
         let mut all = Vec::new();
         for output in std::mem::take(&mut self.outputs) {
             match output {
@@ -18,7 +18,7 @@ impl Bench {
         all
     }
 
-    fn connects(&mut self) -> Option<Conn> {
+    fn take_connect(&mut self) -> Option<Conn> {
         let found = self.outputs.iter().find_map(|output| match output {
             Output::Connect { conn, service } if service == "stonith-ng" => Some(*conn),
             _ => None,
@@ -27,40 +27,48 @@ impl Bench {
         found
     }
 
-    fn fencer_answers(&mut self, conn: Conn, number: i32, text: &str) {
+    fn send_fencer_response(&mut self, conn: Conn, number: i32, text: &str) {
         let frame = self.codec.response(number, Flags::NONE, text.as_bytes()).expect("short");
         self.input(Input::Frame { conn, frame });
     }
 
-    fn fencer_tells(&mut self, conn: Conn, text: &str) {
+    fn send_fencer_event(&mut self, conn: Conn, text: &str) {
         let frame = self.codec.event(1, Flags::NONE, text.as_bytes()).expect("short");
         self.input(Input::Frame { conn, frame });
     }
 
-    /// Connected, signed on, and the device started.
-    fn started(&mut self) -> Conn {
+    /// Starts the device `f`, and returns the connection to the fencer.
+    fn start_device(&mut self) -> Conn {
         self.register("f", "stonith", "fence_x");
         self.exec("f", "start", 0);
-        let conn = self.connects().expect("a connection is wanted");
+        let conn = self.take_connect().expect("a connection is wanted");
         let peer = Credentials { pid: 1, uid: 0, gid: 0 };
         self.input(Input::Connected { conn, peer });
-        let (_, number, hello) = self.asked().remove(0);
+        let (_, number, hello) = self.fencer_requests().remove(0);
         assert!(hello.contains("st_op=\"register\"") && hello.contains("st_clientname"));
-        self.fencer_answers(conn, number, "<stonith_command st_op='register' st_clientid='x'/>");
-        let (_, number, text) = self.asked().remove(0);
+        self.send_fencer_response(
+            conn,
+            number,
+            "<stonith_command st_op='register' st_clientid='x'/>",
+        );
+        let (_, number, text) = self.fencer_requests().remove(0);
         assert!(text.contains("st_op=\"st_device_register\""), "{text}");
         assert!(text.contains("<st_device_id id=\"f\" st_origin=\"execd\" agent=\"fence_x\" namespace=\"heartbeat\"><attributes a=\"b\"/>"), "{text}");
-        self.fencer_answers(conn, number, "<st-reply st_callid='1' rc-code='0' op-status='0'/>");
-        let (_, _, text) = self.asked().remove(0);
+        self.send_fencer_response(
+            conn,
+            number,
+            "<st-reply st_callid='1' rc-code='0' op-status='0'/>",
+        );
+        let (_, _, text) = self.fencer_requests().remove(0);
         assert!(
             text.contains("st_op=\"st_execute\"") && text.contains("st_timeout=\"20\""),
             "{text}"
         );
-        self.fencer_tells(
+        self.send_fencer_event(
             conn,
             "<st-reply t='stonith-ng' st_callid='2' rc-code='0' op-status='0'/>",
         );
-        assert!(self.told()[0].ends_with("0/0 0"));
+        assert!(self.results()[0].ends_with("0/0 0"));
         conn
     }
 }
@@ -71,44 +79,53 @@ fn a_device_is_registered_watched_and_removed() {
     bench.register("f", "stonith", "fence_x");
     bench.exec("f", "monitor", 0);
     assert_eq!(
-        bench.told().pop().as_deref(),
+        bench.results().pop().as_deref(),
         Some("monitor 2 7/4 0"),
         "not started, no connection"
     );
-    let conn = bench.started();
+    let conn = bench.start_device();
     bench.exec("f", "monitor", 0);
-    assert!(bench.told()[0].ends_with("0/0 0"), "a probe is answered from memory");
+    assert!(bench.results()[0].ends_with("0/0 0"), "a probe is answered from memory");
     let call = bench.exec("f", "monitor", 10_000);
-    assert_eq!(bench.asked().len(), 1);
-    bench.fencer_tells(
+    assert_eq!(bench.fencer_requests().len(), 1);
+    bench.send_fencer_event(
         conn,
         "<st-reply t='stonith-ng' st_callid='3' rc-code='1' op-status='2' exit-reason='slow'/>",
     );
-    assert_eq!(bench.told(), [format!("monitor {call} 1/2 0")]);
-    bench.pass(10_000);
-    assert_eq!(bench.asked().len(), 1, "it comes again");
+    assert_eq!(bench.results(), [format!("monitor {call} 1/2 0")]);
+    bench.advance(10_000);
+    assert_eq!(bench.fencer_requests().len(), 1, "it comes again");
     bench.exec("f", "stop", 0);
-    bench.told();
-    assert_eq!(bench.asked().len(), 0, "the fencer's answer is waited for");
-    bench.fencer_tells(conn, "<st-reply t='stonith-ng' st_callid='4' rc-code='0' op-status='0'/>");
-    assert_eq!(bench.told(), [format!("monitor {call} 0/1 0")]);
-    let (_, number, text) = bench.asked().remove(0);
+    bench.results();
+    assert_eq!(bench.fencer_requests().len(), 0, "the fencer's answer is waited for");
+    bench.send_fencer_event(
+        conn,
+        "<st-reply t='stonith-ng' st_callid='4' rc-code='0' op-status='0'/>",
+    );
+    assert_eq!(bench.results(), [format!("monitor {call} 0/1 0")]);
+    let (_, number, text) = bench.fencer_requests().remove(0);
     assert!(text.contains("st_op=\"st_device_remove\""));
-    bench.fencer_answers(conn, number, "<st-reply rc-code='0' op-status='0'/>");
-    assert!(bench.told()[0].ends_with("0/0 0"));
+    bench.send_fencer_response(conn, number, "<st-reply rc-code='0' op-status='0'/>");
+    assert!(bench.results()[0].ends_with("0/0 0"));
     bench.exec("f", "monitor", 0);
-    assert!(bench.told()[0].ends_with("7/4 0"));
+    assert!(bench.results()[0].ends_with("7/4 0"));
 }
 
 #[test]
 fn a_repeated_monitor_reports_its_duration() {
     let mut bench = Bench::new();
-    let conn = bench.started();
+    let conn = bench.start_device();
     bench.exec("f", "monitor", 10_000);
-    bench.fencer_tells(conn, "<st-reply t='stonith-ng' st_callid='3' rc-code='0' op-status='0'/>");
-    bench.pass(11_500);
+    bench.send_fencer_event(
+        conn,
+        "<st-reply t='stonith-ng' st_callid='3' rc-code='0' op-status='0'/>",
+    );
+    bench.advance(11_500);
     bench.outputs.clear();
-    bench.fencer_tells(conn, "<st-reply t='stonith-ng' st_callid='4' rc-code='1' op-status='0'/>");
+    bench.send_fencer_event(
+        conn,
+        "<st-reply t='stonith-ng' st_callid='4' rc-code='1' op-status='0'/>",
+    );
     let durations = bench.outputs.iter().filter_map(|output| {
         let Output::Frame { conn: ROOT, frame } = output else { return None };
         bench.root(frame, |root| root.attr("lrmd_exec_time").map(str::to_owned))
@@ -119,27 +136,27 @@ fn a_repeated_monitor_reports_its_duration() {
 #[test]
 fn a_lost_fencer_fails_what_it_was_asked() {
     let mut bench = Bench::new();
-    let conn = bench.started();
+    let conn = bench.start_device();
     let running = bench.exec("f", "monitor", 10_000);
     let waiting = bench.exec("f", "stop", 0);
-    // A stop has cancelled the monitor, whose answer never comes.
+    // The stop has cancelled the monitor, whose reply never arrives.
     bench.input(Input::Closed { conn, why: "gone".into() });
-    let told = bench.told();
-    assert!(told.contains(&format!("monitor {running} 1/1 0")), "{told:?}");
-    assert!(told.contains(&format!("stop {waiting} 1/4 0")), "{told:?}");
+    let results = bench.results();
+    assert!(results.contains(&format!("monitor {running} 1/1 0")), "{results:?}");
+    assert!(results.contains(&format!("stop {waiting} 1/4 0")), "{results:?}");
     bench.exec("f", "monitor", 0);
-    assert!(bench.told()[0].ends_with("1/4 0"), "nobody knows");
+    assert!(bench.results()[0].ends_with("1/4 0"), "nobody knows");
 }
 
 #[test]
 fn recurring_monitors_outlive_the_fencer() {
     let mut bench = Bench::new();
-    let conn = bench.started();
+    let conn = bench.start_device();
     let call = bench.exec("f", "monitor", 10_000);
     bench.input(Input::Closed { conn, why: "gone".into() });
-    assert_eq!(bench.told(), [format!("monitor {call} 1/4 0")]);
-    bench.pass(10_000);
-    let again = bench.connects().expect("a new connection");
+    assert_eq!(bench.results(), [format!("monitor {call} 1/4 0")]);
+    bench.advance(10_000);
+    let again = bench.take_connect().expect("a new connection");
     assert_ne!(again, conn);
 }
 
@@ -149,11 +166,11 @@ fn a_fencer_that_is_not_there_is_looked_for_ten_times() {
     bench.register("f", "stonith", "fence_x");
     let call = bench.exec("f", "start", 0);
     for _ in 0..10 {
-        let conn = bench.connects().expect("it tries");
-        assert_eq!(bench.told(), [""; 0]);
+        let conn = bench.take_connect().expect("it tries");
+        assert_eq!(bench.results(), [""; 0]);
         bench.input(Input::Closed { conn, why: "refused".into() });
-        bench.pass(1000);
+        bench.advance(1000);
     }
-    assert_eq!(bench.told(), [format!("start {call} 1/4 0")]);
-    assert_eq!(bench.connects(), None);
+    assert_eq!(bench.results(), [format!("start {call} 1/4 0")]);
+    assert_eq!(bench.take_connect(), None);
 }

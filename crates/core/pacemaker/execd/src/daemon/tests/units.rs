@@ -1,11 +1,11 @@
-//! Actions on units, with a service manager that says what the test wants.
+//! Actions on units, with a scripted systemd.
 
 use sansio::edge::{Input, Output, UnitAnswer, UnitCall, UnitId, UnitRefusal, UnitState, UnitVerb};
 
 use super::Bench;
 
 impl Bench {
-    /// What it has asked of the service manager since the last look.
+    /// Takes the systemd calls that were made since the last call.
     fn unit_calls(&mut self) -> Vec<(UnitId, UnitCall)> {
         let mut all = Vec::new();
         self.outputs.retain(|output| match output {
@@ -18,34 +18,34 @@ impl Bench {
         all
     }
 
-    /// The one question, answered so; what it was.
+    /// Replies to the only pending systemd call, and returns its verb.
     fn answer(&mut self, answer: UnitAnswer) -> UnitVerb {
-        let mut asked = self.unit_calls();
-        assert_eq!(asked.len(), 1, "{asked:?}");
-        let (id, call) = asked.remove(0);
+        let mut calls = self.unit_calls();
+        assert_eq!(calls.len(), 1, "{calls:?}");
+        let (id, call) = calls.remove(0);
         self.input(Input::Unit { id, answer });
         call.verb
     }
 
-    /// Gives the same answer to every question, once a second.
+    /// Gives the same reply to every call, once a second.
     fn answer_for(&mut self, seconds: u32, answer: &UnitAnswer) {
         for _ in 0..seconds {
             for (id, _) in self.unit_calls() {
                 self.input(Input::Unit { id, answer: answer.clone() });
             }
-            self.pass(1000);
+            self.advance(1000);
         }
     }
 
     fn unit(agent: &str) -> Self {
         let mut bench = Self::new();
         bench.register("u", "systemd", agent);
-        bench.told();
+        bench.results();
         bench
     }
 }
 
-fn seen(active: &str, kind: &str) -> UnitAnswer {
+fn unit_state(active: &str, kind: &str) -> UnitAnswer {
     let text = |text: &str| text.to_owned();
     UnitAnswer::State(UnitState {
         load: text("loaded"),
@@ -55,7 +55,7 @@ fn seen(active: &str, kind: &str) -> UnitAnswer {
     })
 }
 
-fn away() -> UnitAnswer {
+fn unreachable() -> UnitAnswer {
     UnitAnswer::Refused(UnitRefusal::Unreachable("no bus".into()))
 }
 
@@ -63,15 +63,15 @@ fn away() -> UnitAnswer {
 fn a_start_ends_when_the_unit_is_up() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "start", 0);
-    let order = bench.answer(UnitAnswer::Accepted);
-    assert!(matches!(order, UnitVerb::Start { drop_in } if drop_in.contains("Restart=no")));
-    bench.answer(seen("activating", "notify"));
-    assert!(bench.told().is_empty() && bench.unit_calls().is_empty(), "it looks too often");
-    bench.pass(50);
-    bench.answer(seen("activating", "notify"));
-    bench.pass(100);
-    assert_eq!(bench.answer(seen("active", "notify")), UnitVerb::Look);
-    assert_eq!(bench.told().len(), 1);
+    let verb = bench.answer(UnitAnswer::Accepted);
+    assert!(matches!(verb, UnitVerb::Start { drop_in } if drop_in.contains("Restart=no")));
+    bench.answer(unit_state("activating", "notify"));
+    assert!(bench.results().is_empty() && bench.unit_calls().is_empty(), "it looks too often");
+    bench.advance(50);
+    bench.answer(unit_state("activating", "notify"));
+    bench.advance(100);
+    assert_eq!(bench.answer(unit_state("active", "notify")), UnitVerb::Look);
+    assert_eq!(bench.results().len(), 1);
 }
 
 #[test]
@@ -79,12 +79,12 @@ fn a_service_that_says_nothing_must_last() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "start", 0);
     bench.answer(UnitAnswer::Accepted);
-    bench.answer(seen("active", "simple"));
-    assert!(bench.told().is_empty());
-    bench.pass(2000);
-    bench.answer(seen("failed", "simple"));
-    let told = bench.told();
-    assert!(told[0].contains(" 1/0 "), "{told:?}");
+    bench.answer(unit_state("active", "simple"));
+    assert!(bench.results().is_empty());
+    bench.advance(2000);
+    bench.answer(unit_state("failed", "simple"));
+    let results = bench.results();
+    assert!(results[0].contains(" 1/0 "), "{results:?}");
 }
 
 #[test]
@@ -93,11 +93,11 @@ fn times_end_what_does_not_end_and_late_answers_are_nobodys() {
     bench.exec("u", "stop", 0);
     bench.answer(UnitAnswer::Accepted);
     let (late, _) = bench.unit_calls().remove(0);
-    bench.pass(60_000);
-    let told = bench.told();
-    assert!(told.len() == 1 && told[0].contains(" 1/2 "), "{told:?}");
-    bench.input(Input::Unit { id: late, answer: seen("inactive", "simple") });
-    assert!(bench.told().is_empty());
+    bench.advance(60_000);
+    let results = bench.results();
+    assert!(results.len() == 1 && results[0].contains(" 1/2 "), "{results:?}");
+    bench.input(Input::Unit { id: late, answer: unit_state("inactive", "simple") });
+    assert!(bench.results().is_empty());
     assert!(bench.executor.unit_calls.is_empty() && bench.executor.timers.is_empty());
 }
 
@@ -105,30 +105,30 @@ fn times_end_what_does_not_end_and_late_answers_are_nobodys() {
 fn a_bus_that_comes_back_in_time_is_not_told_of() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "monitor", 0);
-    bench.answer(away());
-    bench.pass(50);
-    bench.answer(away());
-    bench.pass(100);
-    bench.answer(seen("active", "simple"));
-    assert!(bench.told()[0].contains(" 0/0 "));
+    bench.answer(unreachable());
+    bench.advance(50);
+    bench.answer(unreachable());
+    bench.advance(100);
+    bench.answer(unit_state("active", "simple"));
+    assert!(bench.results()[0].contains(" 0/0 "));
     // Now that systemd is known to exist, an action waits for it until its timeout of 20 s.
     bench.exec("u", "monitor", 0);
-    bench.answer_for(15, &away());
-    bench.answer(seen("active", "simple"));
-    assert!(bench.told()[0].contains(" 0/0 "));
+    bench.answer_for(15, &unreachable());
+    bench.answer(unit_state("active", "simple"));
+    assert!(bench.results()[0].contains(" 0/0 "));
     bench.exec("u", "monitor", 0);
-    bench.answer_for(20, &away());
-    let told = bench.told();
-    assert!(told.len() == 1 && told[0].contains(" 1/2 "), "{told:?}");
+    bench.answer_for(20, &unreachable());
+    let results = bench.results();
+    assert!(results.len() == 1 && results[0].contains(" 1/2 "), "{results:?}");
 }
 
 #[test]
 fn without_systemd_an_action_fails_after_five_seconds() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "monitor", 0);
-    bench.answer_for(6, &away());
-    let told = bench.told();
-    assert!(told.len() == 1 && told[0].contains(" 1/4 "), "{told:?}");
+    bench.answer_for(6, &unreachable());
+    let results = bench.results();
+    assert!(results.len() == 1 && results[0].contains(" 1/4 "), "{results:?}");
 }
 
 #[test]
@@ -136,9 +136,9 @@ fn a_monitor_times_out_on_a_unit_that_stays_activating() {
     for interval_ms in [0, 5000] {
         let mut bench = Bench::unit("web");
         bench.exec("u", "monitor", interval_ms);
-        bench.answer_for(20, &seen("activating", "notify"));
-        let told = bench.told();
-        assert!(told.len() == 1 && told[0].contains(" 1/2 "), "{told:?}");
+        bench.answer_for(20, &unit_state("activating", "notify"));
+        let results = bench.results();
+        assert!(results.len() == 1 && results[0].contains(" 1/2 "), "{results:?}");
     }
 }
 
@@ -146,37 +146,37 @@ fn a_monitor_times_out_on_a_unit_that_stays_activating() {
 fn a_monitor_that_only_looks_can_be_cancelled_at_once() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "monitor", 5000);
-    bench.answer(seen("activating", "notify"));
+    bench.answer(unit_state("activating", "notify"));
     assert_eq!(bench.cancel("u", "monitor", 5000), 0);
-    let told = bench.told();
-    assert!(told.len() == 1 && told[0].contains(" 0/1 "), "{told:?}");
+    let results = bench.results();
+    assert!(results.len() == 1 && results[0].contains(" 0/1 "), "{results:?}");
     assert!(bench.executor.timers.is_empty());
-    // One that waits for an answer ends with it.
+    // A monitor with a pending call completes when the reply arrives.
     bench.exec("u", "monitor", 5000);
     assert_eq!(bench.cancel("u", "monitor", 5000), 0);
-    assert!(bench.told().is_empty());
-    bench.answer(seen("active", "notify"));
-    assert_eq!(bench.told().len(), 1);
+    assert!(bench.results().is_empty());
+    bench.answer(unit_state("active", "notify"));
+    assert_eq!(bench.results().len(), 1);
 }
 
 #[test]
 fn what_is_no_script_may_be_a_unit() {
     let mut bench = Bench::new();
     bench.register("u", "service", "web");
-    bench.told();
+    bench.results();
     let missing = sansio::edge::ChildEvent::SpawnFailed { errno: 2, found: false };
     bench.exec("u", "start", 0);
     let child = bench.spawned().remove(0).child;
     bench.input(Input::Child { child, event: missing.clone() });
-    assert_eq!(bench.answer(seen("inactive", "notify")), UnitVerb::Look);
+    assert_eq!(bench.answer(unit_state("inactive", "notify")), UnitVerb::Look);
     assert!(matches!(bench.answer(UnitAnswer::Accepted), UnitVerb::Start { .. }));
-    bench.answer(seen("active", "notify"));
-    assert!(bench.told()[0].contains(" 0/0 "));
+    bench.answer(unit_state("active", "notify"));
+    assert!(bench.results()[0].contains(" 0/0 "));
     bench.exec("u", "monitor", 0);
     let child = bench.spawned().remove(0).child;
     bench.input(Input::Child { child, event: missing });
     let nothing = UnitState { load: "not-found".into(), ..UnitState::default() };
     bench.answer(UnitAnswer::State(nothing));
-    let told = bench.told();
-    assert!(told.len() == 1 && told[0].contains(" 5/7 "), "{told:?}");
+    let results = bench.results();
+    assert!(results.len() == 1 && results[0].contains(" 5/7 "), "{results:?}");
 }

@@ -1,4 +1,4 @@
-//! The conversation, message by message.
+//! Tests of the CIB copy against a scripted CIB manager.
 
 use super::*;
 use ha_xml::Form;
@@ -7,47 +7,52 @@ use sansio::edge::{Channel, Credentials, Input, Output};
 
 const NOW: Now = Now { mono: Mono(0), wall: sansio::Wall(0), utc_offset_s: 0 };
 
-struct Talk {
+struct Harness {
     copy: CibCopy,
     codec: Codec,
-    asked: Vec<Document>,
+    requests: Vec<Document>,
     events: Vec<Event>,
     connects: usize,
 }
 
-impl Talk {
+impl Harness {
     fn new() -> Self {
         let codec = Codec::default();
         let mut copy = CibCopy::new(codec, "tester", 1000);
         copy.start();
-        let mut talk = Self { copy, codec, asked: Vec::new(), events: Vec::new(), connects: 0 };
-        talk.drain();
-        talk
+        let mut harness =
+            Self { copy, codec, requests: Vec::new(), events: Vec::new(), connects: 0 };
+        harness.drain();
+        harness
     }
 
-    /// Signed on, with this CIB.
+    /// A copy that has registered and retrieved this CIB.
     fn with(cib: &str) -> Self {
-        let mut talk = Self::new();
-        talk.input(Input::Connected { conn: talk.conn(), peer: Credentials::default() });
-        talk.say(Channel::Response, "<cib_command cib_op='register' cib_clientid='t'/>");
-        talk.say(Channel::Response, "<ack/>");
-        talk.whole(cib);
-        talk
+        let mut harness = Self::new();
+        harness.input(Input::Connected { conn: harness.conn(), peer: Credentials::default() });
+        harness.receive(Channel::Response, "<cib_command cib_op='register' cib_clientid='t'/>");
+        harness.receive(Channel::Response, "<ack/>");
+        harness.reply_with_cib(cib);
+        harness
     }
 
-    fn whole(&mut self, cib: &str) {
+    fn reply_with_cib(&mut self, cib: &str) {
         let call = self.last("cib_callid");
         let reply = format!(
             "<cib-reply t='cib' cib_callid='{call}' cib_rc='0'><cib_calldata>{cib}</cib_calldata></cib-reply>"
         );
-        self.say(Channel::Event, &reply);
+        self.receive(Channel::Event, &reply);
     }
 
     fn last(&self, name: &str) -> String {
-        self.asked.last().and_then(|asked| asked.root().attr(name)).unwrap_or("-").to_owned()
+        self.requests
+            .last()
+            .and_then(|requests| requests.root().attr(name))
+            .unwrap_or("-")
+            .to_owned()
     }
 
-    fn say(&mut self, channel: Channel, text: &str) {
+    fn receive(&mut self, channel: Channel, text: &str) {
         let frame = match channel {
             Channel::Event => self.codec.event(1, Flags::NONE, text.as_bytes()),
             _ => self.codec.response(1, Flags::NONE, text.as_bytes()),
@@ -61,7 +66,7 @@ impl Talk {
             "<notify t='cib_notify' subt='cib_diff_notify' cib_rc='0'>\
              <cib_update_result>{patch}</cib_update_result></notify>"
         );
-        self.say(Channel::Event, &text);
+        self.receive(Channel::Event, &text);
     }
 
     fn input(&mut self, input: Input<()>) {
@@ -74,7 +79,7 @@ impl Talk {
             match output {
                 Routed::Output(Output::Frame { frame, .. }) => {
                     let text = self.codec.read(&frame).expect("ours").text;
-                    self.asked.push(Document::parse(&text).expect("XML"));
+                    self.requests.push(Document::parse(&text).expect("XML"));
                 }
                 Routed::Event(event) => self.events.push(event),
                 Routed::Output(Output::Connect { .. }) => self.connects += 1,
@@ -83,7 +88,7 @@ impl Talk {
         }
     }
 
-    /// The last connection: one is made after the other.
+    /// The current connection. Each attempt uses the next ID.
     fn conn(&self) -> Conn {
         Conn(999 + self.connects as u64)
     }
@@ -111,62 +116,67 @@ const NEW_SECTION: &str =
 
 #[test]
 fn the_status_is_not_kept() {
-    let mut talk = Talk::with(&CIB.replace("<status/>", "<status><node_state id='2'/></status>"));
+    let mut harness =
+        Harness::with(&CIB.replace("<status/>", "<status><node_state id='2'/></status>"));
     let state =
         "<change operation='create' path='/cib/status' position='0'><node_state id='1'/></change>";
-    talk.notify(&patch(1, 1, state));
-    assert!(talk.cib().ends_with("<status/></cib>"), "{}", talk.cib());
-    assert_eq!(talk.asked.len(), 3);
-    talk.notify(&patch(1, 2, &format!("{NEW_SECTION}{state}")));
-    assert_eq!((talk.asked.len(), talk.last("cib_op")), (4, "cib_query".into()));
+    harness.notify(&patch(1, 1, state));
+    assert!(harness.cib().ends_with("<status/></cib>"), "{}", harness.cib());
+    assert_eq!(harness.requests.len(), 3);
+    harness.notify(&patch(1, 2, &format!("{NEW_SECTION}{state}")));
+    assert_eq!((harness.requests.len(), harness.last("cib_op")), (4, "cib_query".into()));
 }
 
 #[test]
 fn changes_are_followed() {
-    let mut talk = Talk::with(CIB);
-    assert_eq!(talk.events, [Event::Changed { configuration: true }]);
+    let mut harness = Harness::with(CIB);
+    assert_eq!(harness.events, [Event::Changed { configuration: true }]);
     let node = NEW_SECTION;
-    talk.notify(&patch(1, 2, node));
-    assert_eq!(talk.events, vec![Event::Changed { configuration: true }; 2]);
-    assert!(talk.cib().contains("<nodes/>"), "{}", talk.cib());
-    // An old one changes nothing, one that does not fit makes it ask for all.
-    talk.notify(&patch(1, 2, node));
-    assert_eq!(talk.asked.len(), 3);
-    talk.notify(&patch(7, 8, node));
-    assert_eq!(talk.last("cib_op"), "cib_query");
-    talk.notify(&patch(8, 9, node));
-    assert_eq!(talk.asked.len(), 4, "it is being fetched already");
-    talk.whole("<cib epoch='2'/>");
-    assert_eq!(talk.cib(), "<cib epoch=\"2\"/>");
+    harness.notify(&patch(1, 2, node));
+    assert_eq!(harness.events, vec![Event::Changed { configuration: true }; 2]);
+    assert!(harness.cib().contains("<nodes/>"), "{}", harness.cib());
+    // An outdated patchset is ignored, and one that does not apply causes a query.
+    harness.notify(&patch(1, 2, node));
+    assert_eq!(harness.requests.len(), 3);
+    harness.notify(&patch(7, 8, node));
+    assert_eq!(harness.last("cib_op"), "cib_query");
+    harness.notify(&patch(8, 9, node));
+    assert_eq!(harness.requests.len(), 4, "it is being fetched already");
+    harness.reply_with_cib("<cib epoch='2'/>");
+    assert_eq!(harness.cib(), "<cib epoch=\"2\"/>");
 }
 
 #[test]
 fn a_lost_manager_is_looked_for_and_the_copy_stays() {
-    let mut talk = Talk::with(CIB);
-    let conn = talk.conn();
-    talk.input(Input::Closed { conn, why: "it ended".into() });
-    assert_eq!(talk.events.pop(), Some(Event::Outdated));
-    assert!(talk.copy.document().is_some());
-    let at = talk.copy.poll_timeout().expect("it tries again");
-    talk.copy.handle_timeout(Now { mono: at, ..NOW });
-    talk.drain();
-    assert_eq!(talk.connects, 2);
+    let mut harness = Harness::with(CIB);
+    let conn = harness.conn();
+    harness.input(Input::Closed { conn, why: "it ended".into() });
+    assert_eq!(harness.events.pop(), Some(Event::Outdated));
+    assert!(harness.copy.document().is_some());
+    let at = harness.copy.poll_timeout().expect("it tries again");
+    harness.copy.handle_timeout(Now { mono: at, ..NOW });
+    harness.drain();
+    assert_eq!(harness.connects, 2);
 }
 
 #[test]
 fn the_copy_is_outdated_until_a_query_succeeds() {
-    let mut talk = Talk::with(CIB);
-    talk.notify(&patch(7, 8, NEW_SECTION));
-    assert_eq!(talk.events.last(), Some(&Event::Outdated));
-    let call = talk.last("cib_callid");
-    talk.say(Channel::Event, &format!("<cib-reply t='cib' cib_callid='{call}' cib_rc='-62'/>"));
-    let queries = talk.asked.len();
-    let at = talk.copy.poll_timeout().expect("the query is repeated");
-    talk.copy.handle_timeout(Now { mono: at, ..NOW });
-    talk.drain();
-    assert_eq!((talk.asked.len(), talk.events.last()), (queries + 1, Some(&Event::Outdated)));
-    talk.whole(CIB);
-    assert_eq!(talk.events.last(), Some(&Event::Changed { configuration: true }));
+    let mut harness = Harness::with(CIB);
+    harness.notify(&patch(7, 8, NEW_SECTION));
+    assert_eq!(harness.events.last(), Some(&Event::Outdated));
+    let call = harness.last("cib_callid");
+    harness
+        .receive(Channel::Event, &format!("<cib-reply t='cib' cib_callid='{call}' cib_rc='-62'/>"));
+    let queries = harness.requests.len();
+    let at = harness.copy.poll_timeout().expect("the query is repeated");
+    harness.copy.handle_timeout(Now { mono: at, ..NOW });
+    harness.drain();
+    assert_eq!(
+        (harness.requests.len(), harness.events.last()),
+        (queries + 1, Some(&Event::Outdated))
+    );
+    harness.reply_with_cib(CIB);
+    assert_eq!(harness.events.last(), Some(&Event::Changed { configuration: true }));
 }
 
 #[test]

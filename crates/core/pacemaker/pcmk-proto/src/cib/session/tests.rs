@@ -1,16 +1,18 @@
+//! Tests of the session against a scripted CIB manager.
+
 use cib::{CallOptions, Operation};
 use sansio::Wall;
 use sansio::edge::Credentials;
 
 use super::*;
 
-const NOTICES: &[&str] = &["cib_diff_notify", "cib_refresh_notify"];
+const SUBSCRIPTIONS: &[&str] = &["cib_diff_notify", "cib_refresh_notify"];
 
 fn at(s: u64) -> Now {
     Now { mono: Mono(s * 1_000_000_000), wall: Wall(0), utc_offset_s: 0 }
 }
 
-/// A CIB manager that says what it is told to.
+/// A session, and the means to play its CIB manager.
 struct Manager {
     session: Session,
     codec: Codec,
@@ -19,13 +21,13 @@ struct Manager {
 impl Manager {
     fn new() -> Self {
         let codec = Codec::default();
-        let mut session = Session::new(codec, "attrd", NOTICES, 100);
+        let mut session = Session::new(codec, "attrd", SUBSCRIPTIONS, 100);
         session.start();
         Self { session, codec }
     }
 
-    /// What the session wants: requests by their text, events and the rest as they are.
-    fn said(&mut self) -> Vec<String> {
+    /// Drains the session's outputs as lines: a request as its XML, and the others as summaries.
+    fn outputs(&mut self) -> Vec<String> {
         let outputs = std::iter::from_fn(|| self.session.poll_output());
         let codec = self.codec;
         let text = |output| match output {
@@ -56,25 +58,25 @@ impl Manager {
         );
     }
 
-    fn responds(&mut self, conn: u64, text: &str) {
+    fn send_response(&mut self, conn: u64, text: &str) {
         let frame = self.codec.response(1, Flags::NONE, text.as_bytes()).expect("short");
         self.input(at(0), edge::Input::Frame { conn: Conn(conn), frame });
     }
 
-    fn tells(&mut self, conn: u64, text: &str) {
+    fn send_event(&mut self, conn: u64, text: &str) {
         let frame = self.codec.event(1, Flags::NONE, text.as_bytes()).expect("short");
         self.input(at(0), edge::Input::Frame { conn: Conn(conn), frame });
     }
 
     fn ready(mut self, conn: u64) -> Self {
         self.connected(conn);
-        self.responds(
+        self.send_response(
             conn,
             r#"<cib_common_callback_worker cib_op="register" cib_clientid="tok"/>"#,
         );
-        self.responds(conn, r#"<ack status="0"/>"#);
-        self.responds(conn, r#"<ack status="0"/>"#);
-        assert_eq!(self.said().last().map(String::as_str), Some("Ready"));
+        self.send_response(conn, r#"<ack status="0"/>"#);
+        self.send_response(conn, r#"<ack status="0"/>"#);
+        assert_eq!(self.outputs().last().map(String::as_str), Some("Ready"));
         self
     }
 }
@@ -82,19 +84,19 @@ impl Manager {
 #[test]
 fn it_registers_and_subscribes_before_it_is_ready() {
     let mut manager = Manager::new();
-    assert_eq!(manager.said(), ["connect 100 cib_rw"]);
+    assert_eq!(manager.outputs(), ["connect 100 cib_rw"]);
     assert!(manager.session.call(at(0), Call::new(Operation::Query)).is_none());
     manager.connected(100);
     let hello =
         r#"<cib_command t="cib" cib_op="register" cib_clientname="attrd" cib_callopt="4096"/>"#;
-    assert_eq!(manager.said(), [hello]);
-    manager.responds(100, r#"<x cib_op="register" cib_clientid="tok"/>"#);
-    let wish = r#"<cib-callback cib_op="cib_notify" cib_notify_type="cib_diff_notify" cib_notify_activate="1" systole_omit="history"/>"#;
-    assert_eq!(manager.said(), [wish]);
-    manager.responds(100, r#"<ack status="0"/>"#);
-    assert!(manager.said()[0].contains("cib_refresh_notify"));
-    manager.responds(100, r#"<ack status="0"/>"#);
-    assert_eq!(manager.said(), ["Ready"]);
+    assert_eq!(manager.outputs(), [hello]);
+    manager.send_response(100, r#"<x cib_op="register" cib_clientid="tok"/>"#);
+    let subscription = r#"<cib-callback cib_op="cib_notify" cib_notify_type="cib_diff_notify" cib_notify_activate="1" systole_omit="history"/>"#;
+    assert_eq!(manager.outputs(), [subscription]);
+    manager.send_response(100, r#"<ack status="0"/>"#);
+    assert!(manager.outputs()[0].contains("cib_refresh_notify"));
+    manager.send_response(100, r#"<ack status="0"/>"#);
+    assert_eq!(manager.outputs(), ["Ready"]);
 }
 
 #[test]
@@ -109,12 +111,12 @@ fn calls_are_answered_by_their_number() {
     };
     assert_eq!(manager.session.call(at(0), call), Some(1));
     let text = r#"<cib_command t="cib" cib_async_id="tok" cib_op="cib_modify" cib_section="status" cib_callid="1" cib_user="alice" cib_callopt="8"><cib_calldata><status/></cib_calldata></cib_command>"#;
-    assert_eq!(manager.said(), [text]);
-    manager.tells(100, r#"<cib-reply t="cib" cib_callid="7" cib_rc="0"/>"#);
-    manager.tells(100, r#"<notify t="cib_notify" subt="cib_diff_notify"/>"#);
-    manager.tells(100, r#"<cib-reply t="cib" cib_callid="1" cib_rc="-13"/>"#);
-    manager.tells(100, r#"<cib-reply t="cib" cib_callid="1" cib_rc="0"/>"#);
-    assert_eq!(manager.said(), ["notice cib_diff_notify", "answer 1 -13"]);
+    assert_eq!(manager.outputs(), [text]);
+    manager.send_event(100, r#"<cib-reply t="cib" cib_callid="7" cib_rc="0"/>"#);
+    manager.send_event(100, r#"<notify t="cib_notify" subt="cib_diff_notify"/>"#);
+    manager.send_event(100, r#"<cib-reply t="cib" cib_callid="1" cib_rc="-13"/>"#);
+    manager.send_event(100, r#"<cib-reply t="cib" cib_callid="1" cib_rc="0"/>"#);
+    assert_eq!(manager.outputs(), ["notice cib_diff_notify", "answer 1 -13"]);
 }
 
 #[test]
@@ -123,40 +125,40 @@ fn nobody_waits_for_ever() {
     for _ in 0..2 {
         manager.session.call(at(0), Call::new(Operation::Query));
     }
-    manager.said();
+    manager.outputs();
     assert_eq!(manager.session.poll_timeout(), Some(at(120).mono));
     manager.session.handle_timeout(at(120));
-    assert_eq!(manager.said(), ["answer 1 -62", "answer 2 -62"]);
+    assert_eq!(manager.outputs(), ["answer 1 -62", "answer 2 -62"]);
     manager.session.call(at(121), Call::new(Operation::Query));
-    manager.said();
+    manager.outputs();
     manager.input(at(122), edge::Input::Closed { conn: Conn(100), why: "gone".into() });
-    assert_eq!(manager.said(), ["answer 3 -107", r#"Lost { why: "gone" }"#]);
+    assert_eq!(manager.outputs(), ["answer 3 -107", r#"Lost { why: "gone" }"#]);
     manager.session.handle_timeout(at(123));
-    assert_eq!(manager.said(), ["connect 101 cib_rw"]);
+    assert_eq!(manager.outputs(), ["connect 101 cib_rw"]);
     manager.input(at(123), edge::Input::Closed { conn: Conn(101), why: "no".into() });
-    assert_eq!(manager.said(), [r#"Unreachable { attempts: 1, why: "no" }"#]);
+    assert_eq!(manager.outputs(), [r#"Unreachable { attempts: 1, why: "no" }"#]);
     manager.session.handle_timeout(at(124));
-    // The last word of an old connection does not count.
-    manager.tells(101, "<ack/>");
+    // A late message on a closed connection is ignored.
+    manager.send_event(101, "<ack/>");
     let _ = manager.ready(102);
 }
 
 #[test]
 fn what_cannot_be_read_ends_the_connection() {
     let mut manager = Manager::new().ready(100);
-    manager.tells(100, "nonsense");
-    assert!(manager.said()[0].starts_with("close 100 invalid message from the CIB manager"));
+    manager.send_event(100, "nonsense");
+    assert!(manager.outputs()[0].starts_with("close 100 invalid message from the CIB manager"));
     manager.session.handle_timeout(at(1));
-    assert_eq!(manager.said(), ["connect 101 cib_rw"]);
+    assert_eq!(manager.outputs(), ["connect 101 cib_rw"]);
     let mut manager = Manager::new();
-    manager.said();
+    manager.outputs();
     manager.connected(100);
-    manager.said();
-    manager.responds(100, "<nack/>");
+    manager.outputs();
+    manager.send_response(100, "<nack/>");
     let why = "the CIB manager rejected the registration";
-    let told = format!("Unreachable {{ attempts: 1, why: {why:?} }}");
-    assert_eq!(manager.said(), [format!("close 100 {why}"), told]);
+    let event = format!("Unreachable {{ attempts: 1, why: {why:?} }}");
+    assert_eq!(manager.outputs(), [format!("close 100 {why}"), event]);
     assert!(manager.session.poll_timeout().is_some(), "it is tried again");
-    let stranger = edge::Input::<()>::Blocked(Conn(3));
-    assert!(manager.session.take(at(0), stranger).is_some());
+    let unrelated = edge::Input::<()>::Blocked(Conn(3));
+    assert!(manager.session.take(at(0), unrelated).is_some());
 }

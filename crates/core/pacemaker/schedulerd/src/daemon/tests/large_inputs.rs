@@ -20,7 +20,7 @@ fn large(epoch: u32) -> String {
 
 fn calculate(kit: &mut Kit, request: &str) -> Outputs {
     let (_, outputs) = kit.send(CLIENT, request);
-    let outputs = kit.work(&outputs);
+    let outputs = kit.run_job(&outputs);
     assert!(outputs.iter().any(|output| matches!(output, Output::Frame { .. })), "no reply");
     outputs
 }

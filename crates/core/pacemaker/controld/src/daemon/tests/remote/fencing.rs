@@ -25,13 +25,13 @@ fn recovery(is_guest: bool) -> String {
 
 #[test]
 pub(super) fn a_guest_is_fenced_after_all_probes_of_its_container() {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     (kit.configuration, kit.states) = (FROZEN_GUEST, FAR.to_owned());
     let probes = [(3, "box", 2), (4, "box", 3), (5, "other", 3)]
         .map(|(id, name, node)| action(id, "monitor", &format!("id=\"{name}\""), node, ""));
     let after_fencing = action(6, "monitor", "id=\"box\"", 1, "2");
     kit.plan(&plan(50, &(recovery(true) + &probes.concat() + &after_fencing)));
-    assert!(kit.is_under_way(3) && !kit.is_under_way(2));
+    assert!(kit.is_action_pending(3) && !kit.is_action_pending(2));
     let graph = kit.core.transition.walk().expect("a transition").graph();
     assert_eq!(graph.synapses[0].inputs.iter().map(Input::id).collect::<Vec<_>>(), [3, 4]);
 }
@@ -45,7 +45,7 @@ pub(super) fn a_frozen_partition_fences_only_the_nodes_that_it_alone_hosts() {
             (false, "stop", "stop", false),
             (true, "stop", "start", true),
         ] {
-            let mut kit = Kit::decides();
+            let mut kit = Kit::idle_dc();
             kit.core.on_view(is_quorate, 1);
             kit.configuration = configuration;
             kit.states = format!(
@@ -55,7 +55,7 @@ pub(super) fn a_frozen_partition_fences_only_the_nodes_that_it_alone_hosts() {
                 history(&[(anchor, on_lost, 0)]),
             );
             kit.plan(&plan(50, &recovery(anchor == "box")));
-            let has_begun = kit.is_under_way(1) || kit.is_under_way(2);
+            let has_begun = kit.is_action_pending(1) || kit.is_action_pending(2);
             assert_eq!(has_begun, is_fenced, "{anchor}: {on_member}, {on_lost}");
         }
     }
@@ -64,7 +64,7 @@ pub(super) fn a_frozen_partition_fences_only_the_nodes_that_it_alone_hosts() {
 #[test]
 fn an_abort_does_not_leave_a_connection_half_migrated() {
     for agent in ["remote", "Dummy"] {
-        let mut kit = Kit::decides();
+        let mut kit = Kit::idle_dc();
         let migration = action(1, "migrate_to", "id=\"far\"", 2, "")
             + &action(2, "migrate_from", "id=\"far\"", 3, "1");
         kit.plan(&plan(50, &migration.replace("heartbeat", "pacemaker").replace("Dummy", agent)));

@@ -30,7 +30,7 @@ pub(super) fn only_the_five_services_are_proxied() {
 pub(super) fn requests_are_made_in_the_name_of_the_node() {
     for (node, user) in [("far", "far"), ("root", "#unprivileged"), ("hacluster", "#unprivileged")]
     {
-        let mut kit = Kit::follows();
+        let mut kit = Kit::member();
         let primitive = format!("id='{node}' provider='pacemaker' type='remote'");
         invoke(&mut kit, "start", "on_node='n1'", &primitive, "");
         kit.input(Input::Dialed { conn: kit.conn("remote").expect("a dial") });
@@ -64,7 +64,7 @@ fn responses_and_events_are_relayed_until_the_stream_ends() {
     kit.event("cib_ro", "<news/>");
     assert_eq!(kit.count("remote", &["\"response\"", "lrmd_ipc_msg_id=\"9\"", "<yes/>"]), 1);
     assert_eq!(kit.count("remote", &["\"event\"", "<lrmd_ipc_msg><news/></lrmd_ipc_msg>"]), 1);
-    kit.loses("remote");
+    kit.disconnect("remote");
     assert_eq!(kit.conn("cib_ro"), None);
 }
 

@@ -17,7 +17,7 @@ pub(super) fn history(resources: &[(&str, &str, u32)]) -> String {
 
 /// A DC whose CIB has these histories for a member and for the remote node.
 fn dc_with(member: &[(&str, &str, u32)], far: &[(&str, &str, u32)]) -> Kit {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.states = format!(
         "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' \
          expected='member'>{}</node_state><node_state id='far' uname='far' remote_node='true' \
@@ -39,7 +39,7 @@ pub(super) fn a_start_waits_for_the_reconnect_of_a_node_that_can_run_it() {
         kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
         kit.core.transition.request_pass();
         kit.run();
-        assert!(kit.is_under_way(CONNECT) && !kit.is_under_way(2));
+        assert!(kit.is_action_pending(CONNECT) && !kit.is_action_pending(2));
     }
 }
 
@@ -48,7 +48,7 @@ const WITH_FAR: &str = "<crm_config/><resources><primitive id='far' class='ocf' 
 
 /// A new DC whose CIB configures the remote node, and has this state for it.
 fn restarted_dc(configuration: &'static str, far: &str) -> Kit {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.core.planner = planner::Planner::default();
     (kit.configuration, kit.states) = (configuration, far.to_owned());
     kit
@@ -62,7 +62,7 @@ pub(super) fn a_start_waits_for_a_remote_node_that_was_never_seen() {
     {
         let mut kit = restarted_dc(WITH_FAR, &far);
         kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
-        assert_eq!(kit.is_under_way(2), !waits, "{far}");
+        assert_eq!(kit.is_action_pending(2), !waits, "{far}");
     }
 }
 
@@ -75,11 +75,11 @@ fn nothing_waits_for_a_new_remote_node_or_without_startup_fencing() {
         );
         restarted_dc(WITH_FAR.replace("<crm_config/>", &set).leak(), "")
     };
-    let mut added = Kit::decides();
+    let mut added = Kit::idle_dc();
     added.configuration = WITH_FAR;
     for mut kit in [added, without("startup-fencing"), without("stonith-enabled")] {
         kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
-        assert!(kit.is_under_way(2), "{}", kit.configuration);
+        assert!(kit.is_action_pending(2), "{}", kit.configuration);
     }
 }
 
@@ -91,7 +91,7 @@ fn a_promotion_waits_while_a_pending_member_blocks_the_reconnect() {
         let mut kit = dc_with(&[("db", "start", 0)], &[("db", "start", 0)]);
         kit.states += member;
         kit.plan(&plan(50, &action(2, "promote", "id=\"db\"", 2, "")));
-        assert_eq!(kit.is_under_way(2), !waits);
+        assert_eq!(kit.is_action_pending(2), !waits);
     }
 }
 
@@ -103,7 +103,7 @@ fn a_resource_that_cannot_be_on_the_node_does_not_wait() {
     let has_a_host = dc_with(&[("far", "start", 0)], &[("web2", "monitor", 7)]);
     for mut kit in [not_installed, never_probed, runs_elsewhere, has_a_host] {
         kit.plan(&plan(50, &(connect("") + &of_clone(&start(2, 3, "")))));
-        assert!(kit.is_under_way(2), "{}", kit.states);
+        assert!(kit.is_action_pending(2), "{}", kit.states);
     }
 }
 
@@ -111,7 +111,7 @@ fn a_resource_that_cannot_be_on_the_node_does_not_wait() {
 fn a_promotion_waits_although_other_instances_run() {
     let mut kit = dc_with(&[("db", "start", 0)], &[("db", "start", 0)]);
     kit.plan(&plan(50, &(connect("") + &action(2, "promote", "id=\"db\"", 2, ""))));
-    assert!(kit.is_under_way(CONNECT) && !kit.is_under_way(2));
+    assert!(kit.is_action_pending(CONNECT) && !kit.is_action_pending(2));
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn a_promotion_waits_for_a_delayed_probe_on_a_remote_node_unless_it_is_the_cause
             .replace("on_node=\"n2\"", "on_node=\"far\" router_node=\"n2\"");
         let promote = action(2, "promote", "id=\"db\"", 2, "");
         kit.plan(&plan(50, &(promote + &start(3, 2, "") + &probe)));
-        assert_eq!(kit.is_under_way(2), !waits);
+        assert_eq!(kit.is_action_pending(2), !waits);
     }
 }
 
@@ -130,21 +130,21 @@ fn a_promotion_waits_for_a_delayed_probe_on_a_remote_node_unless_it_is_the_cause
 fn a_resource_that_the_connection_needs_does_not_wait() {
     let mut kit = dc_with(&[], &[("web2", "monitor", 7), ("web3", "monitor", 7)]);
     kit.plan(&plan(50, &(connect("3") + &start(3, 2, "2") + &start(2, 3, ""))));
-    assert!(kit.is_under_way(2));
+    assert!(kit.is_action_pending(2));
 }
 
 #[test]
 fn nothing_waits_for_a_reconnect_that_is_not_scheduled() {
     let mut kit = dc_with(&[], &[("web2", "monitor", 7)]);
     kit.plan(&plan(50, &start(2, 3, "")));
-    assert!(kit.is_under_way(2));
+    assert!(kit.is_action_pending(2));
 }
 
 #[test]
 fn an_instance_of_a_unique_clone_waits_although_another_runs() {
     let mut kit = dc_with(&[("ip:0", "start", 0)], &[("ip:1", "monitor", 7)]);
     kit.plan(&plan(50, &(connect("") + &action(2, "start", "id=\"ip:1\"", 2, ""))));
-    assert!(kit.is_under_way(CONNECT) && !kit.is_under_way(2));
+    assert!(kit.is_action_pending(CONNECT) && !kit.is_action_pending(2));
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn a_start_still_waits_after_a_failed_reconnect_unless_the_node_was_fenced() {
         kit.states = kit.states.replace("remote_node='true' in_ccm='true'", &down);
         kit.states = kit.states.replace("far_last_0", "far_last_failure_0");
         kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
-        assert_eq!(kit.is_under_way(2), !waits);
+        assert_eq!(kit.is_action_pending(2), !waits);
     }
 }
 
@@ -167,7 +167,7 @@ fn nothing_waits_for_a_guest_to_boot_unless_it_may_be_running() {
         let connect =
             connect("3").replace("<attributes ", "<attributes CRM_meta_container='web3' ");
         kit.plan(&plan(50, &(connect + &start(3, 2, "") + probe + &start(2, 3, ""))));
-        assert_eq!(kit.is_under_way(2), !waits);
+        assert_eq!(kit.is_action_pending(2), !waits);
     }
 }
 
@@ -178,7 +178,7 @@ fn a_node_is_not_fenced_while_its_connection_is_probed() {
     for (probe, waits) in [("", false), (&*probe, true)] {
         let mut kit = dc_with(&[], &[]);
         kit.plan(&plan(50, &(fence("").replace("n3", "far") + probe)));
-        assert_eq!(kit.is_under_way(1), !waits);
+        assert_eq!(kit.is_action_pending(1), !waits);
     }
 }
 

@@ -11,7 +11,7 @@ const CLEANUP: [&str; 2] = ["clear_failcount", "on_node=\"n2\""];
 
 /// An idle DC. The connection is stopped on n2, after the entries in `earlier`.
 fn dc_without_far(state: &str, earlier: &str) -> Kit {
-    let mut kit = Kit::decides();
+    let mut kit = Kit::idle_dc();
     kit.configuration = WITH_FAR;
     kit.states = format!(
         "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'>\
@@ -44,7 +44,7 @@ fn the_host_records_a_stop_that_the_node_has_asked_for() {
 fn a_node_that_has_shut_down_is_held_until_its_port_is_open() {
     let mut kit = dc_without_far("node_fenced='0' node_shut_down='1'", "");
     assert!(kit.core.transition.has_holds());
-    kit.pass(3);
+    kit.advance(3);
     assert_eq!(
         (kit.count("dial", &["far:3121"]), kit.count("cib_shm", &["node_shut_down"])),
         (1, 0)
@@ -62,9 +62,9 @@ fn failed_starts_are_cleared_with_growing_pauses() {
     let answer = message("remote_listens", "crm_sys_to='crmd' crm_sys_from='crmd' id='far'", "");
     for (seconds, cleanups) in [(3, 1), (110, 0), (11, 1), (230, 0), (11, 1)] {
         kit.plan(&plan(50, ""));
-        kit.pass(seconds);
-        kit.asked.clear();
-        kit.hears(2, &answer);
+        kit.advance(seconds);
+        kit.sent.clear();
+        kit.receive(2, &answer);
         assert_eq!(kit.count("peer", &CLEANUP), cleanups, "after {seconds} s");
     }
 }
@@ -72,10 +72,10 @@ fn failed_starts_are_cleared_with_growing_pauses() {
 #[test]
 fn a_member_checks_for_the_dc_only() {
     let head = "crm_sys_to='crmd' crm_sys_from='crmd' id='far' server='192.0.2.7' port='99'";
-    let mut kit = Kit::follows();
-    kit.hears(3, &message("check_remote", head, ""));
+    let mut kit = Kit::member();
+    kit.receive(3, &message("check_remote", head, ""));
     assert_eq!(kit.conn("remote"), None);
-    kit.hears(2, &message("check_remote", head, ""));
+    kit.receive(2, &message("check_remote", head, ""));
     assert_eq!(kit.count("dial", &["192.0.2.7:99"]), 1);
     accepts(&mut kit);
     assert_eq!(kit.count("peer", &["remote_listens", "id=\"far\""]), 1);
