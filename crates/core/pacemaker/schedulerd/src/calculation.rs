@@ -29,12 +29,10 @@ pub struct Calculation {
     /// How far local time is east of UTC, in seconds.
     pub utc_offset_s: i32,
     /// The next file number of each series, by [`Series::index`].
-    #[deprecated = "next=next_numbers"]
-    pub next: [u32; 3],
+    pub next_numbers: [u32; 3],
     pub last_input: Option<LastInput>,
     /// The warnings that are logged only once and have been logged, as the bit set of [`Reports`].
-    #[deprecated = "said=warned_once"]
-    pub said: u32,
+    pub warned_once: u32,
     /// The matcher for `rsc-pattern`.
     pub patterns: &'static dyn Patterns,
     /// Encodes the input for saving.
@@ -43,8 +41,9 @@ pub struct Calculation {
 
 impl PartialEq for Calculation {
     fn eq(&self, other: &Self) -> bool {
-        let plain =
-            |this: &Self| (this.transition, this.now, this.utc_offset_s, this.next, this.said);
+        let plain = |this: &Self| {
+            (this.transition, this.now, this.utc_offset_s, this.next_numbers, this.warned_once)
+        };
         plain(self) == plain(other)
             && self.last_input == other.last_input
             && self.request.same_as(&other.request)
@@ -63,8 +62,7 @@ pub struct CalculationResult {
     /// Set if the input must be saved.
     pub to_save: Option<InputToSave>,
     /// The updated [`Calculation::warned_once`].
-    #[deprecated = "said=warned_once"]
-    pub said: u32,
+    pub warned_once: u32,
     /// The lines to log, in order.
     pub log: Vec<(Level, String)>,
 }
@@ -91,8 +89,7 @@ pub struct InputToSave {
 struct SchedulerRun {
     reply: Reply,
     reports: Vec<Report>,
-    #[deprecated = "said=warned_once"]
-    said: u32,
+    warned_once: u32,
     /// The configured file limit of each series, or the defaults if the CIB was unusable.
     max_files: [i32; 3],
     /// The log lines about the scheduled actions.
@@ -104,7 +101,7 @@ impl Calculation {
     pub(crate) fn run(&self) -> CalculationResult {
         self.outcome().unwrap_or_else(|why| CalculationResult {
             last_input: self.last_input.clone(),
-            said: self.said,
+            warned_once: self.warned_once,
             log: vec![(
                 Level::Error,
                 format!("Could not build the reply to a scheduler request: {why}"),
@@ -117,7 +114,7 @@ impl Calculation {
         let Some(cib) = request_cib(self.request.root()) else {
             return Ok(CalculationResult {
                 last_input: self.last_input.clone(),
-                said: self.said,
+                warned_once: self.warned_once,
                 log: vec![(
                     Level::Warning,
                     "Ignoring a scheduler request that contains no CIB".into(),
@@ -143,13 +140,13 @@ impl Calculation {
         } else {
             Series::Input
         };
-        let max = run.max_files[series.at()];
+        let max = run.max_files[series.index()];
         let is_unchanged =
             self.last_input.as_ref().is_some_and(|last| run.has_run && last.digest == digest);
         summary.file = match &self.last_input {
             _ if max == 0 => None,
             Some(last) if is_unchanged => last.path.clone(),
-            _ => Some(series.path(self.next[series.at()])),
+            _ => Some(series.path(self.next_numbers[series.index()])),
         };
         let mut log = log_lines(&run);
         let number =
@@ -168,17 +165,22 @@ impl Calculation {
         };
         Ok(CalculationResult {
             last_input: digest.map(|digest| LastInput { digest, path: summary.file.clone() }),
-            reply: Some(run.reply.text(&summary)?),
+            reply: Some(run.reply.finish(&summary)?),
             has_run: run.has_run,
             to_save,
-            said: run.said,
+            warned_once: run.warned_once,
             log,
         })
     }
 
     /// The `Calculated transition` line, which administrators search for, and the notes that follow
     /// it.
-    fn summary_lines(summary: &ReplySummary, number: u32, is_unchanged: bool, max: i32) -> Vec<(Level, String)> {
+    fn summary_lines(
+        summary: &ReplySummary,
+        number: u32,
+        is_unchanged: bool,
+        max: i32,
+    ) -> Vec<(Level, String)> {
         let (level, severity) = if summary.errors || summary.config_errors {
             (Level::Error, " (with errors)")
         } else if summary.warnings || summary.config_warnings {
@@ -188,7 +190,8 @@ impl Calculation {
         };
         let location = summary.file.as_ref().map(|file| format!(", saving inputs in {file}"));
         let location = location.unwrap_or_default();
-        let mut lines = vec![(level, format!("Calculated transition {number}{severity}{location}"))];
+        let mut lines =
+            vec![(level, format!("Calculated transition {number}{severity}{location}"))];
         if summary.config_errors {
             let text = "Configuration errors found during scheduler processing,  please run \
                         \"crm_verify -L\" to identify issues";
@@ -211,9 +214,9 @@ impl Calculation {
 
     /// Upgrades and unpacks the CIB, runs the scheduler, and adds the graph to the reply.
     fn plan(&self, cib: &Document) -> Result<SchedulerRun, EditError> {
-        let reports = Reports::after(self.said);
+        let reports = Reports::after(self.warned_once);
         let feature_set = feature_set_of(cib.root());
-        let mut reply = Reply::to(self.request.root(), &feature_set.to_string())?;
+        let mut reply = Reply::new(self.request.root(), &feature_set.to_string())?;
         let mut cib = cib.snapshot();
         let usable = upgrade_if_needed(&mut cib, &reports);
         let view = View {
@@ -257,18 +260,18 @@ impl Calculation {
         all.extend(cluster.reports.list());
         let max_files =
             Series::ALL.map(|series| series.max_files(Some(cluster.options.raw(series.option()))));
-        let said = cluster.reports.said();
-        Ok(SchedulerRun { reply, reports: all, said, max_files, actions, has_run: true })
+        let warned_once = cluster.reports.said();
+        Ok(SchedulerRun { reply, reports: all, warned_once, max_files, actions, has_run: true })
     }
 }
 
 /// [SCHEDD-7] The result for an unusable CIB: an empty graph.
 fn empty_run(mut reply: Reply, reports: &Reports) -> Result<SchedulerRun, EditError> {
-    reply.empty_graph()?;
+    reply.add_empty_graph()?;
     Ok(SchedulerRun {
         reply,
         reports: reports.list(),
-        said: reports.said(),
+        warned_once: reports.said(),
         max_files: Series::ALL.map(Series::default_max),
         actions: Vec::new(),
         has_run: false,

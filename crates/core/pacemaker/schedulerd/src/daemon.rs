@@ -14,7 +14,7 @@ use sansio::edge::{
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox, mutant};
 use sched_model::Patterns;
 
-use crate::calculation::{self, Calculation, InputToSave, LastInput, CalculationResult};
+use crate::calculation::{self, Calculation, CalculationResult, InputToSave, LastInput};
 use crate::config::Config;
 use crate::reply::{Reply, ReplySummary};
 use crate::save_queue::{Content, InputFile, SaveQueue, SaveStep};
@@ -57,12 +57,10 @@ pub struct Schedulerd {
     /// How many graphs this daemon has produced.
     transition: u32,
     /// The next file number of each series, by [`Series::index`].
-    #[deprecated = "next=next_numbers"]
-    next: [u32; 3],
+    next_numbers: [u32; 3],
     last_input: Option<LastInput>,
     /// See [`Calculation::warned_once`].
-    #[deprecated = "said=warned_once"]
-    said: u32,
+    warned_once: u32,
     patterns: &'static dyn Patterns,
     encode: InputEncoder,
     unsaved: SaveQueue,
@@ -95,9 +93,9 @@ impl Schedulerd {
             current: None,
             job: JobSlot::default(),
             transition: 0,
-            next: [0; 3],
+            next_numbers: [0; 3],
             last_input: None,
-            said: 0,
+            warned_once: 0,
             patterns,
             encode: compression::file_content,
             unsaved: SaveQueue::default(),
@@ -121,36 +119,32 @@ impl Schedulerd {
         self.out.push(Output::Log { part: "schedulerd", level, text: text.into() });
     }
 
-    #[deprecated = "label=client_label"]
-    fn label(&self, conn: Conn) -> String {
+    fn client_label(&self, conn: Conn) -> String {
         self.clients.get(conn).map_or("(gone)", |client| client.label()).to_owned()
     }
 
-    #[deprecated = "accepted=on_accepted"]
-    fn accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
+    fn on_accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
         self.clients.accepted(conn, service, peer, &NoUserNames);
     }
 
-    #[deprecated = "closed=on_closed"]
-    fn closed(&mut self, conn: Conn) {
+    fn on_closed(&mut self, conn: Conn) {
         self.clients.closed(conn);
         self.waiting.retain(|waiting| waiting.conn != conn);
     }
 
-    #[deprecated = "frame=on_frame"]
-    fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
+    fn on_frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
             Err(why) => {
-                let label = self.label(conn);
+                let label = self.client_label(conn);
                 let text = format!("Ignoring an unreadable message from client {label}: {why}");
                 return self.log(Level::Warning, text);
             }
         };
         let status = match Document::parse(&text.text) {
-            Ok(request) => self.request(conn, request),
+            Ok(request) => self.on_request(conn, request),
             Err(why) => {
-                let label = self.label(conn);
+                let label = self.client_label(conn);
                 let text = format!("Rejecting invalid XML from client {label}: {why}");
                 self.log(Level::Warning, text);
                 ExitCode::PROTOCOL
@@ -171,11 +165,10 @@ impl Schedulerd {
     }
 
     /// [SCHEDD-2] Handles a request, and returns the status for its acknowledgement.
-    #[deprecated = "request=on_request"]
-    fn request(&mut self, conn: Conn, request: Document) -> ExitCode {
+    fn on_request(&mut self, conn: Conn, request: Document) -> ExitCode {
         let root = request.root();
         let attr = |name: &str| root.attr(name).map(str::to_owned);
-        let label = self.label(conn);
+        let label = self.client_label(conn);
         if attr("subt").as_deref() == Some("response") {
             self.log(Level::Info, format!("Ignoring IPC reply from {label}"));
             return ExitCode::INDETERMINATE;
@@ -250,9 +243,9 @@ impl Schedulerd {
             transition: self.transition,
             now: now.wall.0.div_euclid(1_000_000_000),
             utc_offset_s: now.utc_offset_s,
-            next: self.next,
+            next_numbers: self.next_numbers,
             last_input: self.last_input.clone(),
-            said: self.said,
+            warned_once: self.warned_once,
             patterns: self.patterns,
             encode: self.encode,
         };
@@ -265,18 +258,24 @@ impl Schedulerd {
             return;
         }
         let Some((QueuedRequest { conn, request }, date)) = self.current.take() else { return };
-        let CalculationResult { reply, has_run, last_input, to_save, said, log } = outcome;
+        let CalculationResult { reply, has_run, last_input, to_save, warned_once, log } = outcome;
         for (level, text) in log.into_iter().take(MAX_LOG_LINES) {
             self.log(level, text);
         }
         if has_run {
             self.transition = self.transition.checked_add(1).unwrap_or(0);
         }
-        (self.last_input, self.said) = (last_input, said);
+        (self.last_input, self.warned_once) = (last_input, warned_once);
         if let Some(InputToSave { series, max_files, content }) = to_save {
-            let is_confidential = calculation::request_cib(request.root()).is_some_and(is_confidential);
+            let is_confidential =
+                calculation::request_cib(request.root()).is_some_and(is_confidential);
             let large = Content::Uncompressed(Compression { request, date, encode: self.encode });
-            self.save(series, max_files, is_confidential, content.map_or(large, Content::Compressed));
+            self.save(
+                series,
+                max_files,
+                is_confidential,
+                content.map_or(large, Content::Compressed),
+            );
         }
         if let Some(reply) = reply {
             self.send_reply(conn, &reply);
@@ -306,9 +305,9 @@ impl Schedulerd {
         });
         self.last_input = None;
         let summary = ReplySummary { file, errors: true, ..ReplySummary::default() };
-        let reply = Reply::to(request.root(), FeatureSet::DEFAULT_TEXT).and_then(|mut reply| {
-            reply.empty_graph()?;
-            reply.text(&summary)
+        let reply = Reply::new(request.root(), FeatureSet::DEFAULT_TEXT).and_then(|mut reply| {
+            reply.add_empty_graph()?;
+            reply.finish(&summary)
         });
         if let Ok(reply) = reply {
             self.send_reply(conn, &reply);
@@ -323,7 +322,7 @@ impl Schedulerd {
         match self.clients.event(Flags::NONE, reply) {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
             Err(why) => {
-                let label = self.label(conn);
+                let label = self.client_label(conn);
                 self.log(
                     Level::Error,
                     format!("Could not send the reply to client {label}: {why}"),
@@ -334,9 +333,9 @@ impl Schedulerd {
 
     /// Queues an input for a series that keeps `max` files, and returns its file number.
     fn save(&mut self, series: Series, max: i32, is_confidential: bool, content: Content) -> u32 {
-        let number = self.next[series.at()];
-        let next = Series::next(number, max);
-        self.next[series.at()] = next;
+        let number = self.next_numbers[series.index()];
+        let next = Series::next_number(number, max);
+        self.next_numbers[series.index()] = next;
         self.unsaved.push(InputFile { series, number, next, is_confidential }, content);
         self.continue_saving();
         number
@@ -386,7 +385,7 @@ impl Schedulerd {
                     FileFound::Content(content) => content.as_deref(),
                     FileFound::Listed(_) => None,
                 });
-                for (next, content) in self.next.iter_mut().zip(contents) {
+                for (next, content) in self.next_numbers.iter_mut().zip(contents) {
                     *next = Series::parse_next(content);
                 }
                 self.out.push(Output::Ready);
@@ -399,10 +398,14 @@ impl Schedulerd {
                 let text = if is_locked {
                     format!("Exiting because another pacemaker-schedulerd has locked {directory}")
                 } else {
-                    format!("Exiting because {directory} cannot be read: {}", file_error_text(why.error))
+                    format!(
+                        "Exiting because {directory} cannot be read: {}",
+                        file_error_text(why.error)
+                    )
                 };
                 self.log(Level::Error, text);
-                self.out.push(Output::Exit { code: if is_locked { exit::ERROR } else { exit::FATAL } });
+                self.out
+                    .push(Output::Exit { code: if is_locked { exit::ERROR } else { exit::FATAL } });
             }
         }
     }
@@ -433,9 +436,9 @@ impl Core for Schedulerd {
 
     fn handle(&mut self, now: Now, input: Self::Input) {
         match input {
-            Input::Accepted { conn, service, peer } => self.accepted(conn, &service, peer),
-            Input::Frame { conn, frame } => self.frame(now, conn, &frame),
-            Input::Closed { conn, .. } => self.closed(conn),
+            Input::Accepted { conn, service, peer } => self.on_accepted(conn, &service, peer),
+            Input::Frame { conn, frame } => self.on_frame(now, conn, &frame),
+            Input::Closed { conn, .. } => self.on_closed(conn),
             Input::JobDone { id, outcome: JobResult::Calculated(outcome) } => {
                 self.on_calculated(now, id, outcome);
             }

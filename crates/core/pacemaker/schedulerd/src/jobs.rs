@@ -2,7 +2,7 @@
 
 use sansio::{Cancel, Job};
 
-use crate::{Calculation, Compression, CalculationResult};
+use crate::{Calculation, CalculationResult, Compression};
 
 /// Work that runs outside the event loop.
 #[derive(Clone, Debug, PartialEq)]

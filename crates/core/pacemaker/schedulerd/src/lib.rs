@@ -29,7 +29,7 @@ mod reply;
 mod save_queue;
 mod series;
 
-pub use calculation::{Calculation, InputToSave, LastInput, CalculationResult};
+pub use calculation::{Calculation, CalculationResult, InputToSave, LastInput};
 pub use compression::{Compression, InputEncoder};
 pub use config::Config;
 pub use daemon::Schedulerd;

@@ -4,7 +4,10 @@ use sansio::edge::{self, Input, Level, Output};
 use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets};
 
-use crate::{Calculation, InputToSave, JobResult, LastInput, CalculationResult, SchedulerJob, Schedulerd, Series};
+use crate::{
+    Calculation, CalculationResult, InputToSave, JobResult, LastInput, SchedulerJob, Schedulerd,
+    Series,
+};
 
 /// A recorded field that is longer than this indicates a damaged recording.
 const MAX_FIELD_BYTES: usize = 1 << 30;
@@ -47,9 +50,20 @@ impl Recorded for Schedulerd {
             SchedulerJob::Calculate(job) => job,
             SchedulerJob::Compress(job) => return Some(format!("{:?}", (id, job.date))),
         };
-        let Calculation { transition, now, utc_offset_s, next, last_input, said, .. } = job;
+        let Calculation {
+            transition,
+            now,
+            utc_offset_s,
+            next_numbers,
+            last_input,
+            warned_once,
+            ..
+        } = job;
         let last_input = last_input.as_ref().map(|last| (&last.digest, &last.path));
-        Some(format!("{:?}", (id, transition, now, utc_offset_s, next, last_input, said)))
+        Some(format!(
+            "{:?}",
+            (id, transition, now, utc_offset_s, next_numbers, last_input, warned_once)
+        ))
     }
 }
 
@@ -78,7 +92,7 @@ fn write_outcome(outcome: &CalculationResult) -> Vec<u8> {
         }
     };
     blob(&mut w, outcome.reply.as_deref());
-    w.u8(u8::from(outcome.has_run)).u32(outcome.said);
+    w.u8(u8::from(outcome.has_run)).u32(outcome.warned_once);
     blob(&mut w, outcome.last_input.as_ref().map(|last| last.digest.as_bytes()));
     let file = outcome.last_input.as_ref().and_then(|last| last.path.as_deref());
     blob(&mut w, file.map(str::as_bytes));
@@ -100,7 +114,7 @@ fn write_outcome(outcome: &CalculationResult) -> Vec<u8> {
 fn read_outcome(bytes: &[u8]) -> Result<CalculationResult, Malformed> {
     let mut r = Reader::new(bytes);
     let reply = optional_bytes(&mut r)?;
-    let (has_run, said) = (r.u8("a flag")? != 0, r.u32("the set of logged warnings")?);
+    let (has_run, warned_once) = (r.u8("a flag")? != 0, r.u32("the set of logged warnings")?);
     let (digest, file) = (optional_text(&mut r)?, optional_text(&mut r)?);
     let to_save = match r.u8("a series")? {
         0 => None,
@@ -121,7 +135,7 @@ fn read_outcome(bytes: &[u8]) -> Result<CalculationResult, Malformed> {
     }
     r.end()?;
     let last_input = digest.map(|digest| LastInput { digest, path: file });
-    Ok(CalculationResult { reply, has_run, last_input, to_save, said, log })
+    Ok(CalculationResult { reply, has_run, last_input, to_save, warned_once, log })
 }
 
 fn optional_bytes(r: &mut Reader<'_>) -> Result<Option<Vec<u8>>, Malformed> {
@@ -157,8 +171,12 @@ mod tests {
             reply: Some(b"<a/>".to_vec()),
             has_run: true,
             last_input: Some(LastInput { digest: "d".into(), path: Some("/f".into()) }),
-            to_save: Some(InputToSave { series: Series::Warning, max_files: -1, content: Some(vec![1, 2]) }),
-            said: 5,
+            to_save: Some(InputToSave {
+                series: Series::Warning,
+                max_files: -1,
+                content: Some(vec![1, 2]),
+            }),
+            warned_once: 5,
             log: vec![(Level::Info, "line".into())],
         };
         assert_eq!(read_outcome(&write_outcome(&outcome)), Ok(outcome.clone()));

@@ -28,8 +28,7 @@ impl Reply {
     ///
     /// # Errors
     /// A value from the request cannot be stored in the reply.
-    #[deprecated = "to=new"]
-    pub(crate) fn to(request: NodeRef<'_>, feature_set: &str) -> Result<Self, EditError> {
+    pub(crate) fn new(request: NodeRef<'_>, feature_set: &str) -> Result<Self, EditError> {
         let mut document = Document::new("create_reply_adv")?;
         let root = document.root().id();
         let host = request.attr("src").filter(|host| !host.is_empty());
@@ -64,8 +63,7 @@ impl Reply {
     ///
     /// # Errors
     /// None in practice, because the document is new.
-    #[deprecated = "empty_graph=add_empty_graph"]
-    pub(crate) fn empty_graph(&mut self) -> Result<(), EditError> {
+    pub(crate) fn add_empty_graph(&mut self) -> Result<(), EditError> {
         let graph = self.document.add_element(self.data, "transition_graph")?;
         self.document.set_attr(graph, "transition_id", "0")?;
         self.document.set_attr(graph, "cluster-delay", "0")?;
@@ -76,8 +74,7 @@ impl Reply {
     ///
     /// # Errors
     /// None in practice, because the summary's values are valid XML.
-    #[deprecated = "text=finish"]
-    pub(crate) fn text(mut self, summary: &ReplySummary) -> Result<Vec<u8>, EditError> {
+    pub(crate) fn finish(mut self, summary: &ReplySummary) -> Result<Vec<u8>, EditError> {
         let root = self.document.root().id();
         if let Some(file) = &summary.file {
             self.document.set_attr(root, "crm-tgraph-in", file)?;

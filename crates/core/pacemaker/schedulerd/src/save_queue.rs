@@ -61,7 +61,7 @@ impl SaveQueue {
         let (file, content) = self.inputs.pop_front()?;
         let (id, step) = match content {
             Content::Compressed(bytes) => {
-                return Some(SaveStep::Write(file.series.keep(
+                return Some(SaveStep::Write(file.series.write_steps(
                     file.number,
                     file.next,
                     file.is_confidential,

@@ -31,8 +31,7 @@ impl Series {
     pub const ALL: [Self; 3] = [Self::Error, Self::Warning, Self::Input];
 
     /// The position in [`Series::ALL`], and in other arrays with an entry for each series.
-    #[deprecated = "at=index"]
-    pub fn at(self) -> usize {
+    pub fn index(self) -> usize {
         self as usize
     }
 
@@ -64,24 +63,21 @@ impl Series {
         self.max_files(None)
     }
 
-    #[deprecated = "file=file_name"]
-    pub fn file(self, number: u32) -> String {
+    pub fn file_name(self, number: u32) -> String {
         format!("{}-{number}.bz2", self.name())
     }
 
     pub fn path(self, number: u32) -> String {
-        format!("{FOLDER}/{}", self.file(number))
+        format!("{FOLDER}/{}", self.file_name(number))
     }
 
     /// The name of the file that holds the next number.
-    #[deprecated = "last=last_file_name"]
-    fn last(self) -> String {
+    fn last_file_name(self) -> String {
         format!("{}.last", self.name())
     }
 
     /// The number that follows `number` in a series of `max` files.
-    #[deprecated = "next=next_number"]
-    pub(crate) fn next(number: u32, max: i32) -> u32 {
+    pub(crate) fn next_number(number: u32, max: i32) -> u32 {
         let next = number.checked_add(1).unwrap_or(0);
         match u32::try_from(max) {
             Ok(max) if next >= max => 0,
@@ -91,7 +87,7 @@ impl Series {
 
     /// The file step that reads `SERIES.last`.
     pub(crate) fn read_next(self) -> FileStep {
-        FileStep::Read { name: self.last(), max: MAX_LAST_FILE_BYTES }
+        FileStep::Read { name: self.last_file_name(), max: MAX_LAST_FILE_BYTES }
     }
 
     /// Parses `SERIES.last`. As upstream, a missing or invalid file gives 0.
@@ -103,8 +99,7 @@ impl Series {
     }
 
     /// The file steps that write an input under `number`, and then `next` to `SERIES.last`.
-    #[deprecated = "keep=write_steps"]
-    pub(crate) fn keep(
+    pub(crate) fn write_steps(
         self,
         number: u32,
         next: u32,
@@ -113,9 +108,9 @@ impl Series {
     ) -> Vec<FileStep> {
         let mode = if is_confidential { CONFIDENTIAL_MODE } else { MODE };
         vec![
-            FileStep::Create { name: self.file(number), mode, bytes },
+            FileStep::Create { name: self.file_name(number), mode, bytes },
             FileStep::Create {
-                name: self.last(),
+                name: self.last_file_name(),
                 mode: MODE,
                 bytes: next.to_string().into_bytes(),
             },
@@ -149,12 +144,12 @@ mod tests {
 
     #[test]
     fn numbers_begin_anew_at_the_limit() {
-        assert_eq!(Series::next(0, -1), 1);
-        assert_eq!(Series::next(1, 3), 2);
-        assert_eq!(Series::next(2, 3), 0);
-        assert_eq!(Series::next(9, 3), 0, "the limit has been lowered");
-        assert_eq!(Series::next(u32::MAX, -1), 0);
-        assert_eq!(Series::next(0, 1), 0);
+        assert_eq!(Series::next_number(0, -1), 1);
+        assert_eq!(Series::next_number(1, 3), 2);
+        assert_eq!(Series::next_number(2, 3), 0);
+        assert_eq!(Series::next_number(9, 3), 0, "the limit has been lowered");
+        assert_eq!(Series::next_number(u32::MAX, -1), 0);
+        assert_eq!(Series::next_number(0, 1), 0);
     }
 
     #[test]
