@@ -46,6 +46,7 @@ pub(crate) struct SaveQueue {
 impl SaveQueue {
     pub(crate) fn push(&mut self, file: InputFile, content: Content) {
         self.inputs.push_back((file, content));
+        debug_assert!(self.inputs.len() <= CAPACITY, "a calculation started with a full queue");
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -60,7 +61,7 @@ impl SaveQueue {
         let (file, content) = self.inputs.pop_front()?;
         let (id, step) = match content {
             Content::Compressed(bytes) => {
-                return Some(SaveStep::Write(file.series.keep(
+                return Some(SaveStep::Write(file.series.write_steps(
                     file.number,
                     file.next,
                     file.is_confidential,

@@ -8,34 +8,34 @@ use sansio::edge::FileStep;
 
 use crate::FOLDER;
 
-/// Modes of the files, as Debian's daemon makes them.
+/// The mode of the files, as Debian's daemon creates them.
 const MODE: u32 = 0o640;
 /// Members of `haclient` cannot read such a file.
 const CONFIDENTIAL_MODE: u32 = 0o600;
-/// More digits than a number has; what is longer is no number.
-const LAST_MAX: u64 = 64;
+/// The size limit for reading `SERIES.last`, which is ample for any number.
+const MAX_LAST_FILE_BYTES: u64 = 64;
 
 /// A series of saved inputs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Series {
-    /// Something was wrong.
+    /// The scheduler reported errors.
     Error,
-    /// Something needs attention.
+    /// The scheduler reported only warnings.
     Warning,
-    /// Nothing was wrong.
+    /// The scheduler reported neither.
     Input,
 }
 
 impl Series {
-    /// All, in the order of their numbers.
+    /// All series, in the order of [`Series::index`].
     pub const ALL: [Self; 3] = [Self::Error, Self::Warning, Self::Input];
 
-    /// Its place in tables.
-    pub fn at(self) -> usize {
+    /// The position in [`Series::ALL`], and in other arrays with an entry for each series.
+    pub fn index(self) -> usize {
         self as usize
     }
 
-    /// How its files' names begin.
+    /// The prefix of the file names.
     pub fn name(self) -> &'static str {
         match self {
             Self::Error => "pe-error",
@@ -44,7 +44,7 @@ impl Series {
         }
     }
 
-    /// The cluster's option that limits it.
+    /// The cluster option that limits the number of files.
     pub fn option(self) -> &'static OptionSpec {
         match self {
             Self::Error => &cluster::PE_ERROR_SERIES_MAX,
@@ -58,28 +58,26 @@ impl Series {
         i32::try_from(self.option().integer(configured).max(-1)).unwrap_or(i32::MAX)
     }
 
-    /// How many files it has where the configuration does not say: below 0 any number.
+    /// The default limit on the number of files. A negative value means no limit.
     pub fn default_max(self) -> i32 {
         self.max_files(None)
     }
 
-    /// The name of a file of it.
-    pub fn file(self, number: u32) -> String {
+    pub fn file_name(self, number: u32) -> String {
         format!("{}-{number}.bz2", self.name())
     }
 
-    /// The same with its folder.
     pub fn path(self, number: u32) -> String {
-        format!("{FOLDER}/{}", self.file(number))
+        format!("{FOLDER}/{}", self.file_name(number))
     }
 
-    /// The file that holds its next number.
-    fn last(self) -> String {
+    /// The name of the file that holds the next number.
+    fn last_file_name(self) -> String {
         format!("{}.last", self.name())
     }
 
-    /// The number after this one, where so many files are kept.
-    pub(crate) fn next(number: u32, max: i32) -> u32 {
+    /// The number that follows `number` in a series of `max` files.
+    pub(crate) fn next_number(number: u32, max: i32) -> u32 {
         let next = number.checked_add(1).unwrap_or(0);
         match u32::try_from(max) {
             Ok(max) if next >= max => 0,
@@ -87,13 +85,12 @@ impl Series {
         }
     }
 
-    /// The steps that read its next number.
+    /// The file step that reads `SERIES.last`.
     pub(crate) fn read_next(self) -> FileStep {
-        FileStep::Read { name: self.last(), max: LAST_MAX }
+        FileStep::Read { name: self.last_file_name(), max: MAX_LAST_FILE_BYTES }
     }
 
-    /// What the file with the next number says: 0 where it says nothing, as in the
-    /// reference.
+    /// Parses `SERIES.last`. As upstream, a missing or invalid file gives 0.
     pub(crate) fn parse_next(content: Option<&[u8]>) -> u32 {
         let text = content.and_then(|content| std::str::from_utf8(content).ok());
         let digits = text.map(str::trim_ascii_start).unwrap_or_default();
@@ -101,8 +98,8 @@ impl Series {
         digits[..end].parse().unwrap_or(0)
     }
 
-    /// The steps that keep an input under its number, and note the next.
-    pub(crate) fn keep(
+    /// The file steps that write an input under `number`, and then `next` to `SERIES.last`.
+    pub(crate) fn write_steps(
         self,
         number: u32,
         next: u32,
@@ -111,9 +108,9 @@ impl Series {
     ) -> Vec<FileStep> {
         let mode = if is_confidential { CONFIDENTIAL_MODE } else { MODE };
         vec![
-            FileStep::Create { name: self.file(number), mode, bytes },
+            FileStep::Create { name: self.file_name(number), mode, bytes },
             FileStep::Create {
-                name: self.last(),
+                name: self.last_file_name(),
                 mode: MODE,
                 bytes: next.to_string().into_bytes(),
             },
@@ -135,24 +132,24 @@ mod tests {
 
     #[test]
     fn an_input_with_acls_or_a_secret_is_confidential() {
-        let is_so = |(name, value)| {
+        let check = |(name, value)| {
             let text = format!(
                 "<cib><configuration><nvpair name='{name}' value='{value}'/></configuration></cib>"
             );
             is_confidential(ha_xml::Document::parse(text.as_bytes()).expect("XML").root())
         };
         let pairs = [("enable-acl", "on"), ("passwd", "x"), ("enable-acl", "false"), ("ip", "x")];
-        assert_eq!(pairs.map(is_so), [true, true, false, false]);
+        assert_eq!(pairs.map(check), [true, true, false, false]);
     }
 
     #[test]
     fn numbers_begin_anew_at_the_limit() {
-        assert_eq!(Series::next(0, -1), 1);
-        assert_eq!(Series::next(1, 3), 2);
-        assert_eq!(Series::next(2, 3), 0);
-        assert_eq!(Series::next(9, 3), 0, "the limit has been lowered");
-        assert_eq!(Series::next(u32::MAX, -1), 0);
-        assert_eq!(Series::next(0, 1), 0);
+        assert_eq!(Series::next_number(0, -1), 1);
+        assert_eq!(Series::next_number(1, 3), 2);
+        assert_eq!(Series::next_number(2, 3), 0);
+        assert_eq!(Series::next_number(9, 3), 0, "the limit has been lowered");
+        assert_eq!(Series::next_number(u32::MAX, -1), 0);
+        assert_eq!(Series::next_number(0, 1), 0);
     }
 
     #[test]
