@@ -13,16 +13,16 @@
 //! Sources: `/etc/default/pacemaker` of Debian's 2.1.5, whose comments name the
 //! settings, its daemons as observed, and `lib/common/{logging,options}.c`.
 
+mod command_line;
 mod environment;
 pub mod executor;
+mod ignored_settings;
 mod logs;
 mod machine;
 mod multipart;
 pub mod patterns;
-mod program;
 pub mod sbd;
-mod settings;
-mod zone;
+mod time_zone;
 
 use host::Config;
 use host::privileges::{Privileges, Role};
@@ -31,12 +31,12 @@ use nix::unistd::Uid;
 use pcmk_types::FeatureSet;
 use sansio::Now;
 
-pub use environment::{Environment, InvalidPort};
-pub use machine::Machine;
-pub use program::{
+pub use command_line::{
     Arguments, COMMON_OPTIONS, LOGFILE_OPTION, OUTPUT_OPTIONS, Program, Request, Word,
 };
-pub use settings::ignored_settings;
+pub use environment::{Environment, InvalidPort};
+pub use ignored_settings::ignored_settings;
+pub use machine::Machine;
 
 /// Where daemons stand, so that their core dumps lie together.
 pub const CORES: &str = "/var/lib/pacemaker/cores";

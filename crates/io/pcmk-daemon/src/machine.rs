@@ -60,7 +60,7 @@ impl Machine {
 
     /// The abbreviation of the local time zone, such as `CET`, at a time in seconds since 1970.
     pub fn zone_name(epoch_s: i64) -> Option<String> {
-        ask_one(format_args!("time zone at {epoch_s}"), || crate::zone::zone_name(epoch_s))
+        ask_one(format_args!("time zone at {epoch_s}"), || crate::time_zone::zone_name(epoch_s))
     }
 }
 

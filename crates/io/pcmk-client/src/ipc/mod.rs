@@ -7,13 +7,13 @@
 //! `lib/common/ipc_{client,server}.c`.
 
 mod client;
-mod installed;
+mod header_format;
 mod users;
 
 use qb_ipc::{Rule, ServerConfig, Transport};
 
 pub use client::{Client, Error};
-pub use installed::header;
+pub use header_format::header;
 pub use users::{CLUSTER_GROUP, CLUSTER_USER, ClusterUser, SystemUsers};
 
 /// What may wait for one peer: the parts of the largest message, and a backlog behind them.

@@ -1,7 +1,7 @@
 //! What the processes of pacemaker-execd and pacemaker-remoted share: the executor's socket,
 //! systemd, the records of running agents and of claims, and the environment that agents inherit.
 
-mod inherited;
+mod agent_environment;
 
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
@@ -81,7 +81,7 @@ pub fn core_config(
             ocf_path: text("OCF_RA_PATH", &format!("{ocf_root}/resource.d")),
             ocf_root,
             secrets: "/var/lib/pacemaker/lrm/secrets".into(),
-            environment: inherited::environment(environment, daemon),
+            environment: agent_environment::environment(environment, daemon),
         },
         cluster_user: Some(User { uid: user.uid, gid: user.gid }),
         buffer: pcmk_client::ipc::codec().buffer,

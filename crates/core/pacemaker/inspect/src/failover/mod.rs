@@ -13,13 +13,13 @@
 //! Sources: the sentences of Corosync 3.1 and Pacemaker 2.1 that `crm history` reads,
 //! too; so the logs may be of either stack.
 
-mod episode;
-mod line;
-mod stamp;
-mod story;
+mod boundaries;
+mod log_time;
+mod parse;
 #[cfg(test)]
 mod tests;
+mod timeline;
 
-pub use line::{Fact, Said, read};
-pub use stamp::Stamp;
-pub use story::{Step, Story, all, last};
+pub use log_time::Stamp;
+pub use parse::{Fact, Said, read};
+pub use timeline::{Step, Story, all, last};

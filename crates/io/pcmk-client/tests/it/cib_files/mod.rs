@@ -1,6 +1,6 @@
 //! Settling on real files, and Debian's pacemaker-based on the same files.
 
-mod live;
+mod disk_store;
 mod reference;
 
 use std::fs;

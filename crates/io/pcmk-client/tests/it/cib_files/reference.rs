@@ -14,7 +14,7 @@ use ha_xml::patchset::Version;
 use pcmk_client::cib_files::{Settled, current, settle};
 use sansio::edge::Level;
 
-use crate::cib_files::live::Live;
+use crate::cib_files::disk_store::Live;
 
 const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config><cluster_property_set id="o"><nvpair id="o-a" name="a" value="it's &lt;here&gt;"/></cluster_property_set></crm_config><nodes/><resources><primitive id="r" class="ocf" provider="pacemaker" type="Dummy"/></resources><constraints/></configuration></cib>"#;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::failover::episode::last_failover;
+use crate::failover::boundaries::last_failover;
 use crate::failover::{Fact, Said, Stamp};
 
 /// What several nodes say within this time is one fact.
