@@ -21,7 +21,7 @@ pub fn fail(process: &host::Config, error: &dyn Display) -> ExitCode {
 
 /// Like [`fail`], for an error that keeps the IPC server from starting.
 pub fn cannot_serve(process: &host::Config, error: &dyn Display) -> ExitCode {
-    pcmk_daemon::executor::cannot_serve(process, &error.to_string())
+    pcmk_daemon::executor::cannot_serve(process, error)
 }
 
 /// Configures the process of a clustered daemon: its flight recorder, its IPC service, and its
@@ -35,7 +35,7 @@ pub fn prepare_clustered(
     daemon: &str,
     service: &str,
 ) -> Result<ClusterUser, ExitCode> {
-    process.recorder = pcmk_daemon::recorder();
+    process.recorder = pcmk_daemon::recorder_config();
     if ipc::Client::connect(service).is_ok() {
         let text = format!("{daemon} is already active, aborting startup");
         host::say_once(process, "main", &[(Level::Error, &text)]);

@@ -15,7 +15,7 @@ use cli_help::Opt;
 use execd::remoted::{Config, Remoted};
 use host::Made;
 use host::privileges::Role;
-use pcmk_daemon::{Arguments, Environment, LOGFILE_OPTION, Program, Started, sbd};
+use pcmk_daemon::{Arguments, Environment, LOGFILE_OPTION, ProcessSetup, Program, sbd};
 use sansio::edge::Level;
 
 use settings::SchemaDirectory;
@@ -33,13 +33,13 @@ const PROGRAM: Program = Program {
         Opt::new("port", 'p', "Listen on this TCP port (default: PCMK_remote_port, or 3121)")
             .takes("PORT"),
     ],
-    words: &[],
-    single_word: false,
+    commands: &[],
+    single_operand: false,
 };
 
 fn main() -> ExitCode {
     PROGRAM.run(std::env::args_os(), |args| {
-        let environment = Environment::of_process();
+        let environment = Environment::from_process();
         init::run_if_required(&environment).unwrap_or_else(|| serve(args, environment))
     })
 }
@@ -47,14 +47,14 @@ fn main() -> ExitCode {
 fn serve(args: &Arguments, environment: Environment) -> ExitCode {
     // This comes before the daemon's umask is set, because all tools need to read the directory.
     let schemas = SchemaDirectory::prepare(&environment);
-    let mut started = pcmk_daemon::start(Role::Remoted, &environment, &args.logs);
-    let user = match pcmk_daemon::executor::prepare(&mut started) {
+    let mut setup = pcmk_daemon::prepare_process(Role::Remoted, &environment, &args.logs);
+    let user = match pcmk_daemon::executor::prepare(&mut setup) {
         Ok(user) => user,
         Err(status) => return status,
     };
-    let Started { config: mut process, mut warnings } = started;
+    let ProcessSetup { config: mut process, mut warnings } = setup;
     if let Err(error) = services::add(&mut process) {
-        return pcmk_daemon::executor::cannot_serve(&process, &error.to_string());
+        return pcmk_daemon::executor::cannot_serve(&process, &error);
     }
     let port = match settings::port(args, &environment, &mut warnings) {
         Ok(port) => port,

@@ -3,6 +3,7 @@
 
 use execd::remoted::{PROXIED_SERVICES, PROXY_GATE, SBD_SERVICE};
 use host::Service;
+use pcmk_client::ipc::ClusterUserError;
 use qb_ipc::{Peer, Refusal, Rule, UidGidTable};
 use sansio::edge::{Level, Who};
 
@@ -10,7 +11,7 @@ use sansio::edge::{Level, Who};
 ///
 /// # Errors
 /// The cluster user cannot be looked up.
-pub(crate) fn add(process: &mut host::Config) -> Result<(), Box<dyn std::error::Error>> {
+pub(crate) fn add(process: &mut host::Config) -> Result<(), ClusterUserError> {
     for (name, _) in PROXIED_SERVICES {
         let (config, rule) = pcmk_client::ipc::service(name)?;
         let rule = while_connected(name, rule, process.allowed.clone());

@@ -88,16 +88,17 @@ fn schema_version(file_name: &str) -> Option<(u32, u32)> {
 
 #[cfg(test)]
 mod tests {
-    use pcmk_daemon::Request;
+    use pcmk_daemon::Invocation;
 
     use super::*;
 
     fn port_of(line: &str, variable: &str) -> Result<(u16, usize), InvalidPort> {
-        let Ok(Request::Serve(args)) = crate::PROGRAM.parse(line.split(' ')) else {
+        let Ok(Invocation::Serve(args)) = crate::PROGRAM.parse(line.split(' ')) else {
             panic!("the daemon does not run")
         };
         let mut warnings = Vec::new();
-        let port = port(&args, &Environment::of(&[("PCMK_remote_port", variable)]), &mut warnings);
+        let port =
+            port(&args, &Environment::from_pairs(&[("PCMK_remote_port", variable)]), &mut warnings);
         port.map(|port| (port, warnings.len()))
     }
 

@@ -52,7 +52,7 @@ fn pacemakerd(now: Now, setup: &[u8]) -> Result<Supervisor, SetupError> {
 
 fn attrd(_: Now, setup: &[u8]) -> Result<Attrs, SetupError> {
     let (config, respawned) =
-        attrd::Config::decode(setup, machine(), Arc::new(patterns::matching))?;
+        attrd::Config::decode(setup, machine(), Arc::new(patterns::match_each))?;
     Ok(Attrs::new(config).respawned(respawned).with_zone_name(Machine::zone_name))
 }
 
@@ -118,7 +118,7 @@ impl controld::Machine for ControllerMachine {
     }
 
     fn time_of(&self, daemon: &str) -> Option<Duration> {
-        self.0.time_of(daemon)
+        self.0.cpu_time_of(daemon)
     }
 
     fn has_sbd(&self) -> bool {

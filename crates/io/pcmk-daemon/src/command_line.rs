@@ -8,11 +8,12 @@ use std::process::ExitCode;
 
 use cli_help::{Arg, Error, Opt, Reader, ValueExt};
 
-use crate::Options;
+use crate::LogOptions;
 
-/// `crm_exit_t` for an invalid command line, and for an output file that cannot be written.
-const USAGE: u8 = 64;
-const CANNOT_CREATE: u8 = 73;
+/// The exit statuses (`crm_exit_t`) for an invalid command line, and for an output file that cannot
+/// be written.
+const EXIT_USAGE: u8 = 64;
+const EXIT_CANNOT_CREATE: u8 = 73;
 
 /// The options of every daemon, including pacemakerd.
 pub const COMMON_OPTIONS: &[Opt] = &[
@@ -24,12 +25,12 @@ pub const COMMON_OPTIONS: &[Opt] = &[
 
 const QUIET: &[Opt] = &[Opt::new("quiet", 'Q', "Accepted for compatibility; has no effect")];
 
-/// The option that sets [`Options::log_files`].
+/// The option that sets [`LogOptions::log_files`].
 pub const LOGFILE_OPTION: Opt =
     Opt::new("logfile", 'l', "Log to FILE instead of the detail log; may be repeated")
         .takes("FILE");
 
-/// The options that control how a [`Word`] is printed.
+/// The options that control how a [`PrintCommand`] is printed.
 pub const OUTPUT_OPTIONS: &[Opt] = &[
     Opt::long_only("output-as", "Print nothing with none; text and xml give the same output")
         .takes("FORMAT"),
@@ -39,8 +40,8 @@ pub const OUTPUT_OPTIONS: &[Opt] = &[
 
 /// A command, such as `metadata`, that makes the program print a text instead of running.
 #[derive(Clone, Copy, Debug)]
-pub struct Word {
-    /// The word on the command line, matched without regard to case.
+pub struct PrintCommand {
+    /// The operand that selects the command, matched without regard to case.
     pub name: &'static str,
     /// What the command prints, to complete the sentence "The NAME command prints ...".
     pub help: &'static str,
@@ -58,18 +59,18 @@ pub struct Program {
     /// The daemon's options, apart from [`COMMON_OPTIONS`] and `--quiet`.
     pub options: &'static [Opt],
     /// The daemon's commands.
-    pub words: &'static [Word],
+    pub commands: &'static [PrintCommand],
     /// Whether a second operand is an error, as in the controller and the scheduler. These check
     /// operands after all options. The other daemons reject an unknown operand at once.
-    pub single_word: bool,
+    pub single_operand: bool,
 }
 
-/// What a command line asks for.
+/// What a command line requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Request {
+pub enum Invocation {
     /// Run the daemon.
     Serve(Arguments),
-    /// Print a text, to the file if one is named.
+    /// Print a text, to the named file or else to standard output.
     Print(String, Option<String>),
 }
 
@@ -77,47 +78,47 @@ pub enum Request {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Arguments {
     /// The result of `--verbose` and `--logfile`.
-    pub logs: Options,
+    pub logs: LogOptions,
     /// The daemon's own options by long name, in the order given.
-    own: Vec<(&'static str, Option<OsString>)>,
+    daemon_options: Vec<(&'static str, Option<OsString>)>,
 }
 
 impl Arguments {
     /// Whether one of the daemon's own options was given.
     pub fn has(&self, long: &str) -> bool {
-        self.own.iter().any(|(name, _)| *name == long)
+        self.daemon_options.iter().any(|(name, _)| *name == long)
     }
 
     /// The value that came with the option's last occurrence.
     pub fn value(&self, long: &str) -> Option<&OsStr> {
-        self.own.iter().rfind(|(name, _)| *name == long)?.1.as_deref()
+        self.daemon_options.iter().rfind(|(name, _)| *name == long)?.1.as_deref()
     }
 }
 
 impl Program {
-    /// Prints what the command line asks for, or calls `serve`. The first of `arguments` is the
-    /// program's name. Returns the exit status.
+    /// Prints the text that the command line requests, or calls `serve`. The first of `arguments`
+    /// is the program's name. Returns the exit status.
     pub fn run(
         &self,
         arguments: impl IntoIterator<Item = OsString>,
         serve: impl FnOnce(&Arguments) -> ExitCode,
     ) -> ExitCode {
         match self.parse(arguments) {
-            Ok(Request::Serve(given)) => serve(&given),
-            Ok(Request::Print(text, None)) => {
+            Ok(Invocation::Serve(args)) => serve(&args),
+            Ok(Invocation::Print(text, None)) => {
                 print!("{text}");
                 ExitCode::SUCCESS
             }
-            Ok(Request::Print(text, Some(file))) => match std::fs::write(&file, text) {
+            Ok(Invocation::Print(text, Some(file))) => match std::fs::write(&file, text) {
                 Ok(()) => ExitCode::SUCCESS,
-                Err(why) => {
-                    eprintln!("{}: cannot write {file}: {why}", self.name);
-                    ExitCode::from(CANNOT_CREATE)
+                Err(error) => {
+                    eprintln!("{}: cannot write {file}: {error}", self.name);
+                    ExitCode::from(EXIT_CANNOT_CREATE)
                 }
             },
-            Err(why) => {
-                eprint!("{}: {why}\n{}", self.name, self.help());
-                ExitCode::from(USAGE)
+            Err(error) => {
+                eprint!("{}: {error}\n{}", self.name, self.help());
+                ExitCode::from(EXIT_USAGE)
             }
         }
     }
@@ -129,54 +130,56 @@ impl Program {
     pub fn parse(
         &self,
         arguments: impl IntoIterator<Item = impl Into<OsString>>,
-    ) -> Result<Request, Error> {
+    ) -> Result<Invocation, Error> {
         let mut reader = Reader::new(&self.tables(), arguments);
-        let mut given = Arguments::default();
-        let mut words: Vec<String> = Vec::new();
+        let mut args = Arguments::default();
+        let mut operands: Vec<String> = Vec::new();
         let mut file: Option<String> = None;
         let (mut version, mut silent) = (false, false);
         while let Some(argument) = reader.next_argument()? {
             let (opt, value) = match argument {
                 Arg::Option(opt, value) => (opt, value),
-                Arg::Operand(word) if self.single_word || self.word(&word).is_some() => {
-                    words.push(word.string()?);
+                Arg::Operand(operand)
+                    if self.single_operand || self.find_command(&operand).is_some() =>
+                {
+                    operands.push(operand.string()?);
                     continue;
                 }
                 Arg::Operand(other) => return Err(cli_help::unexpected(other)),
             };
             match (opt.long, value) {
-                ("help", _) => return Ok(Request::Print(self.help(), None)),
+                ("help", _) => return Ok(Invocation::Print(self.help(), None)),
                 ("version", _) => version = true,
-                ("verbose", _) => given.logs.verbosity += 1,
+                ("verbose", _) => args.logs.verbosity += 1,
                 ("quiet", _) => {}
-                ("logfile", Some(path)) => given.logs.log_files.push(path.string()?),
+                ("logfile", Some(path)) => args.logs.log_files.push(path.string()?),
                 ("output-as", Some(format)) => silent = is_silent(&format.string()?)?,
                 ("output-to", Some(path)) => file = Some(path.string()?),
-                other => given.own.push(other),
+                other => args.daemon_options.push(other),
             }
         }
         let text = if version {
             crate::version()
         } else {
-            let Some(first) = words.first() else { return Ok(Request::Serve(given)) };
-            match self.word(OsStr::new(first)) {
-                Some(word) if words.len() == 1 || !self.single_word => (word.text)(),
+            let Some(first) = operands.first() else { return Ok(Invocation::Serve(args)) };
+            match self.find_command(OsStr::new(first)) {
+                Some(command) if operands.len() == 1 || !self.single_operand => (command.text)(),
                 _ => return Err("Unsupported extra command line parameters".into()),
             }
         };
         let text = if silent { String::new() } else { text };
-        Ok(Request::Print(text, file.filter(|file| file != "-")))
+        Ok(Invocation::Print(text, file.filter(|file| file != "-")))
     }
 
     /// What `--help` prints.
     pub fn help(&self) -> String {
-        let Self { name, purpose, words, .. } = self;
-        let names: Vec<&str> = words.iter().map(|word| word.name).collect();
+        let Self { name, purpose, commands, .. } = self;
+        let names: Vec<&str> = commands.iter().map(|command| command.name).collect();
         let operands =
             if names.is_empty() { String::new() } else { format!(" [{}]", names.join("|")) };
         let mut text = format!("Usage: {name} [OPTION...]{operands}\n\n{purpose}\n");
-        for word in *words {
-            text.push_str(&format!("The {} command prints {}.\n", word.name, word.help));
+        for command in *commands {
+            text.push_str(&format!("The {} command prints {}.\n", command.name, command.help));
         }
         text + &cli_help::section("Options", &self.tables().concat())
     }
@@ -185,8 +188,8 @@ impl Program {
         [self.options, COMMON_OPTIONS, QUIET]
     }
 
-    fn word(&self, operand: &OsStr) -> Option<&'static Word> {
-        self.words.iter().find(|word| operand.eq_ignore_ascii_case(word.name))
+    fn find_command(&self, operand: &OsStr) -> Option<&'static PrintCommand> {
+        self.commands.iter().find(|command| operand.eq_ignore_ascii_case(command.name))
     }
 }
 
@@ -207,25 +210,25 @@ mod tests {
         name: "daemon",
         purpose: "Serves.",
         options: OUTPUT_OPTIONS,
-        words: &[Word { name: "metadata", help: "the options", text: || "<x/>".into() }],
-        single_word: true,
+        commands: &[PrintCommand { name: "metadata", help: "the options", text: || "<x/>".into() }],
+        single_operand: true,
     };
 
-    fn parse_with(program: &Program, line: &str) -> Result<Request, String> {
-        let words = ["daemon"].into_iter().chain(line.split_whitespace());
-        program.parse(words).map_err(|error| error.to_string())
+    fn parse_with(program: &Program, line: &str) -> Result<Invocation, String> {
+        let arguments = ["daemon"].into_iter().chain(line.split_whitespace());
+        program.parse(arguments).map_err(|error| error.to_string())
     }
 
-    fn printed(text: &str, to: Option<&str>) -> Result<Request, String> {
-        Ok(Request::Print(text.to_owned(), to.map(str::to_owned)))
+    fn printed(text: &str, to: Option<&str>) -> Result<Invocation, String> {
+        Ok(Invocation::Print(text.to_owned(), to.map(str::to_owned)))
     }
 
     #[test]
     fn options_are_those_of_the_reference() {
         let parsed = |line: &str| parse_with(&PROGRAM, line);
-        let served = |verbosity: u32| -> Result<Request, String> {
-            let logs = Options { verbosity, log_files: Vec::new() };
-            Ok(Request::Serve(Arguments { logs, own: Vec::new() }))
+        let served = |verbosity: u32| -> Result<Invocation, String> {
+            let logs = LogOptions { verbosity, log_files: Vec::new() };
+            Ok(Invocation::Serve(Arguments { logs, daemon_options: Vec::new() }))
         };
         assert_eq!(parsed(""), served(0));
         assert_eq!(parsed("-VV -Q"), served(2));
@@ -249,7 +252,7 @@ mod tests {
 
     #[test]
     fn only_some_daemons_accept_a_repeated_word() {
-        let lenient = Program { single_word: false, ..PROGRAM };
+        let lenient = Program { single_operand: false, ..PROGRAM };
         assert!(parse_with(&PROGRAM, "metadata metadata").is_err());
         assert_eq!(parse_with(&lenient, "metadata metadata"), printed("<x/>", None));
         assert!(parse_with(&lenient, "file --help").is_err());

@@ -1,22 +1,19 @@
-//! The settings of `/etc/default/pacemaker`, which the service manager puts into
-//! the environment and pacemakerd hands on.
+//! The settings of `/etc/default/pacemaker`. The service manager puts them into the environment of
+//! pacemakerd, and the other daemons inherit them.
 
 use std::collections::BTreeMap;
-use std::fmt;
+use std::ffi::OsString;
 
 use pcmk_types::boolean::is_true;
 
-/// Prefixes of a setting's name, the one that counts first.
+/// The prefixes of a setting's name, in order of precedence.
 const PREFIXES: [&str; 2] = ["PCMK_", "HA_"];
 
 /// A value of `PCMK_remote_port` that is not a port. Its text is the warning for the log.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct InvalidPort(String);
-
-impl fmt::Display for InvalidPort {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Ignoring PCMK_remote_port={}: expected a port from 1 to 65535", self.0)
-    }
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("Ignoring PCMK_remote_port={value}: expected a port from 1 to 65535")]
+pub struct InvalidPort {
+    value: String,
 }
 
 /// The settings that a process was started with.
@@ -26,16 +23,16 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// Those of this process. What is not UTF-8 counts as not set.
-    pub fn of_process() -> Self {
-        let texts = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
+    /// Reads this process's environment. A variable that is not UTF-8 is treated as unset.
+    pub fn from_process() -> Self {
+        let to_utf8 = |(name, value): (OsString, OsString)| {
             Some((name.into_string().ok()?, value.into_string().ok()?))
         };
-        Self { variables: std::env::vars_os().filter_map(texts).collect() }
+        Self { variables: std::env::vars_os().filter_map(to_utf8).collect() }
     }
 
-    /// Those of a table, for tests.
-    pub fn of(variables: &[(&str, &str)]) -> Self {
+    /// Builds an environment from names and values, for tests.
+    pub fn from_pairs(variables: &[(&str, &str)]) -> Self {
         let owned = |(name, value): &(&str, &str)| ((*name).to_string(), (*value).to_string());
         Self { variables: variables.iter().map(owned).collect() }
     }
@@ -59,14 +56,19 @@ impl Environment {
         };
         let digits = text.split(|letter: char| !letter.is_ascii_digit()).next();
         let port = digits.and_then(|digits| digits.parse().ok()).filter(|port| *port > 0);
-        port.map(Some).ok_or_else(|| InvalidPort(text.to_owned()))
+        port.map(Some).ok_or_else(|| InvalidPort { value: text.to_owned() })
     }
 
-    /// Whether a setting is on for a daemon: it is true, or it names the daemon
-    /// in its list.
-    pub fn is_on(&self, name: &str, daemon: &str) -> bool {
+    /// Whether a setting such as `PCMK_debug` applies to a daemon: its value is true, or is a list
+    /// that contains the daemon's name.
+    pub fn is_enabled_for(&self, name: &str, daemon: &str) -> bool {
         self.option(name).is_some_and(|value| is_true(value) || value.contains(daemon))
     }
+}
+
+/// A variable of this process's environment by its full name, unless it is empty.
+pub(crate) fn non_empty_variable(name: &str) -> Option<OsString> {
+    std::env::var_os(name).filter(|value| !value.is_empty())
 }
 
 #[cfg(test)]
@@ -75,12 +77,18 @@ mod tests {
 
     #[test]
     fn the_new_prefix_counts_before_the_old_one() {
-        let both = Environment::of(&[("HA_logfile", "/old"), ("PCMK_logfile", "/new")]);
+        let both = Environment::from_pairs(&[("HA_logfile", "/old"), ("PCMK_logfile", "/new")]);
         assert_eq!(both.option("logfile"), Some("/new"));
-        assert_eq!(Environment::of(&[("HA_logfile", "/old")]).option("logfile"), Some("/old"));
+        assert_eq!(
+            Environment::from_pairs(&[("HA_logfile", "/old")]).option("logfile"),
+            Some("/old")
+        );
         assert_eq!(both.option("debug"), None);
-        assert_eq!(Environment::of(&[("PCMK_logfile", " /a\r")]).option("logfile"), Some("/a"));
-        let empty = Environment::of(&[("HA_debug", "yes"), ("PCMK_debug", "")]);
+        assert_eq!(
+            Environment::from_pairs(&[("PCMK_logfile", " /a\r")]).option("logfile"),
+            Some("/a")
+        );
+        let empty = Environment::from_pairs(&[("HA_debug", "yes"), ("PCMK_debug", "")]);
         assert_eq!(empty.option("debug"), Some(""));
     }
 
@@ -95,13 +103,13 @@ mod tests {
 
     #[test]
     fn a_setting_is_on_for_all_or_for_those_it_names() {
-        let of = |value| Environment::of(&[("PCMK_debug", value)]);
+        let of = |value| Environment::from_pairs(&[("PCMK_debug", value)]);
         for yes in ["yes", "True", "ON", "1", "pacemaker-execd,pacemaker-based"] {
-            assert!(of(yes).is_on("debug", "pacemaker-based"), "{yes}");
+            assert!(of(yes).is_enabled_for("debug", "pacemaker-based"), "{yes}");
         }
         for no in ["no", "", "0", "pacemaker-execd", "yess"] {
-            assert!(!of(no).is_on("debug", "pacemaker-based"), "{no}");
+            assert!(!of(no).is_enabled_for("debug", "pacemaker-based"), "{no}");
         }
-        assert!(!Environment::default().is_on("debug", "pacemaker-based"));
+        assert!(!Environment::default().is_enabled_for("debug", "pacemaker-based"));
     }
 }

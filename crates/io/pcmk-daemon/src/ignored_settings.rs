@@ -4,7 +4,8 @@ use pcmk_types::boolean::parse_boolean;
 
 use crate::Environment;
 
-/// A setting's name without its prefix, the test of its value, and the values that pass it.
+/// A setting's name without its prefix, the test of its value, and a description of the valid
+/// values.
 type Rule = (&'static str, fn(&str) -> bool, &'static str);
 
 const RULES: [Rule; 11] = [
@@ -54,7 +55,7 @@ fn is_facility(value: &str) -> bool {
 }
 
 fn is_priority(value: &str) -> bool {
-    crate::logs::priority(value).is_some()
+    crate::logs::parse_priority(value).is_some()
 }
 
 fn is_mode(value: &str) -> bool {
@@ -76,7 +77,7 @@ mod tests {
 
     #[test]
     fn valid_and_disabled_settings_get_no_warning() {
-        let settings = Environment::of(&[
+        let settings = Environment::from_pairs(&[
             ("PCMK_logfacility", "local3"),
             ("PCMK_logpriority", "notice"),
             ("PCMK_logfile_mode", "0640"),
@@ -96,7 +97,8 @@ mod tests {
     fn each_ignored_setting_is_named() {
         let names = RULES.iter().map(|(name, ..)| *name).chain(UNSUPPORTED);
         for name in names.map(|name| format!("PCMK_{name}")) {
-            let warnings = ignored_settings(&Environment::of(&[(name.as_str(), "yes # on")]));
+            let warnings =
+                ignored_settings(&Environment::from_pairs(&[(name.as_str(), "yes # on")]));
             assert!(warnings.len() == 1 && warnings[0].contains(&name), "{name}: {warnings:?}");
         }
     }

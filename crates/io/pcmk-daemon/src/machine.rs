@@ -1,4 +1,4 @@
-//! The queries that Pacemaker's cores make to the machine in the middle of a handler.
+//! The system queries that Pacemaker's cores make synchronously, while they handle an input.
 
 use std::fs;
 use std::sync::{Mutex, PoisonError};
@@ -11,14 +11,15 @@ use nix::sys::resource::{UsageWho, getrusage};
 use nix::unistd::{SysconfVar, sysconf};
 use pcmk_client::ipc::SystemUsers;
 
-/// The machine as a core sees it.
+/// Answers a core's queries about the machine and its users.
 ///
 /// Every query passes through [`host::tape`], so the same type serves a daemon and its replay. The
 /// texts of the queries are stored in recordings and must not change.
 #[derive(Debug, Default)]
 pub struct Machine {
     users: SystemUsers,
-    /// The process that [`Machine::time_of`] found last. The search is repeated when it is gone.
+    /// The process that [`Machine::cpu_time_of`] found last. The search is repeated when it is
+    /// gone.
     daemon_pid: Mutex<Option<u32>>,
 }
 
@@ -37,20 +38,20 @@ impl Machine {
     }
 
     /// How much CPU time the daemon with this name has used.
-    pub fn time_of(&self, daemon: &str) -> Option<Duration> {
+    pub fn cpu_time_of(&self, daemon: &str) -> Option<Duration> {
         let read = || {
-            let mut known = self.daemon_pid.lock().unwrap_or_else(PoisonError::into_inner);
-            known.and_then(|pid| cpu_time_ms(pid, daemon)).or_else(|| {
-                *known = host::procfs::own_daemons_named(daemon).first().copied();
-                cpu_time_ms((*known)?, daemon)
+            let mut cached_pid = self.daemon_pid.lock().unwrap_or_else(PoisonError::into_inner);
+            cached_pid.and_then(|pid| cpu_time_ms(pid, daemon)).or_else(|| {
+                *cached_pid = host::procfs::own_daemons_named(daemon).first().copied();
+                cpu_time_ms((*cached_pid)?, daemon)
             })
         };
         ask_one(format_args!("CPU time of {daemon} in ms"), read).map(Duration::from_millis)
     }
 
-    /// Whether sbd runs.
+    /// Whether sbd is running.
     pub fn has_sbd(&self) -> bool {
-        ask_one(format_args!("sbd runs"), || Some(crate::sbd::runs())).unwrap_or(false)
+        ask_one(format_args!("sbd runs"), || Some(crate::sbd::is_running())).unwrap_or(false)
     }
 
     /// The default port of remote nodes. A replay passes `None` and gets the recorded one.
@@ -84,20 +85,20 @@ impl Users for Machine {
     }
 }
 
-/// The fields of `/proc/PID/stat` behind the name, if the process has it. The
-/// kernel shows its first 15 bytes.
-fn fields(pid: u32, name: &str) -> Option<String> {
+/// The fields of `/proc/PID/stat` that follow the process's name, or `None` if it has another name.
+/// The kernel keeps only the first 15 bytes of a name.
+fn stat_fields(pid: u32, name: &str) -> Option<String> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    let (head, fields) = stat.rsplit_once(") ")?;
-    let shown = head.split_once('(')?.1;
-    let wanted = name.get(..name.len().min(15))?;
-    (shown == wanted).then(|| fields.to_owned())
+    let (pid_and_name, fields) = stat.rsplit_once(") ")?;
+    let actual = pid_and_name.split_once('(')?.1;
+    let expected = name.get(..name.len().min(15))?;
+    (actual == expected).then(|| fields.to_owned())
 }
 
 fn cpu_time_ms(pid: u32, name: &str) -> Option<u64> {
-    let fields = fields(pid, name)?;
+    let fields = stat_fields(pid, name)?;
     let ticks = |at: usize| fields.split(' ').nth(at)?.parse::<u64>().ok();
-    // utime and stime are the 14th and 15th of all.
+    // utime and stime are fields 14 and 15 of the whole line.
     let ticks = ticks(11)? + ticks(12)?;
     let per_second = sysconf(SysconfVar::CLK_TCK).ok()??;
     let per_second = u64::try_from(per_second).ok().filter(|ticks| *ticks > 0)?;
@@ -114,10 +115,10 @@ mod tests {
         let machine = Machine::default();
         let busy = std::time::Instant::now();
         while busy.elapsed() < Duration::from_millis(30) {}
-        assert!(machine.time_of(name.trim()).is_some());
+        assert!(machine.cpu_time_of(name.trim()).is_some());
         assert!(machine.user_time() > Duration::ZERO);
         assert!(machine.load().is_some() && machine.processors() > 0);
-        assert_eq!(machine.time_of("no such daemon"), None);
+        assert_eq!(machine.cpu_time_of("no such daemon"), None);
     }
 
     #[test]

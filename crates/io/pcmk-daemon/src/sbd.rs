@@ -1,9 +1,9 @@
-//! sbd, the watchdog daemon: whether it runs, and the settings that it shares with Pacemaker.
+//! Detects sbd, the watchdog daemon, and reads the settings that it shares with Pacemaker.
 
 use pcmk_types::interval::interval_ms;
 
-/// Whether sbd runs on this node.
-pub fn runs() -> bool {
+/// Whether sbd is running on this node.
+pub fn is_running() -> bool {
     !host::procfs::root_daemons_named("sbd").is_empty()
 }
 
@@ -12,18 +12,19 @@ pub fn watchdog_timeout() -> Option<String> {
     std::env::var("SBD_WATCHDOG_TIMEOUT").ok()
 }
 
-/// The watchdog's timeout in milliseconds if sbd runs; 0 if it is not set or not valid.
+/// The watchdog timeout in milliseconds, or `None` if sbd is not running. It is 0 if the setting is
+/// missing or invalid.
 pub fn timeout_ms() -> Option<u64> {
-    runs().then(|| configured_timeout_ms().unwrap_or(0))
+    is_running().then(|| configured_timeout_ms().unwrap_or(0))
 }
 
-/// `SBD_WATCHDOG_TIMEOUT` in milliseconds, also if sbd has not started yet.
+/// `SBD_WATCHDOG_TIMEOUT` in milliseconds, whether or not sbd is running.
 pub fn configured_timeout_ms() -> Option<u64> {
     watchdog_timeout().as_deref().and_then(interval_ms).map(u64::from)
 }
 
-/// `SBD_SYNC_RESOURCE_STARTUP`. None: it is not set or not valid, and sbd uses the default that it
-/// was built with.
+/// `SBD_SYNC_RESOURCE_STARTUP`, or `None` if it is missing or invalid. sbd then uses the default
+/// that it was built with.
 pub fn syncs_startup() -> Option<bool> {
     pcmk_types::boolean::parse_boolean(&std::env::var("SBD_SYNC_RESOURCE_STARTUP").ok()?)
 }

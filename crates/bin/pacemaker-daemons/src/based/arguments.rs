@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use cli_help::Opt;
-use pcmk_daemon::{Arguments, Program, Word};
+use pcmk_daemon::{Arguments, PrintCommand, Program};
 use pcmk_types::options::Daemon;
 
 /// The default directory of the CIB's files.
@@ -32,12 +32,12 @@ pub(crate) const PROGRAM: Program = Program {
     purpose: "The CIB manager stores the cluster's configuration and status and replicates\n\
               them to all nodes.",
     options: OPTIONS,
-    words: &[Word {
+    commands: &[PrintCommand {
         name: "metadata",
         help: "the CIB manager's cluster options, as XML",
         text: || Daemon::CibManager.metadata_at(pcmk_daemon::initial_feature_set()),
     }],
-    single_word: false,
+    single_operand: false,
 };
 
 /// The options of a daemon that serves clients.
@@ -70,16 +70,16 @@ impl Command {
 
 #[cfg(test)]
 mod tests {
-    use pcmk_daemon::Request;
+    use pcmk_daemon::Invocation;
 
     use super::*;
 
-    fn parsed(line: &str) -> Option<Request> {
+    fn parsed(line: &str) -> Option<Invocation> {
         PROGRAM.parse(["based"].into_iter().chain(line.split_whitespace())).ok()
     }
 
     fn command(line: &str) -> Command {
-        let Some(Request::Serve(args)) = parsed(line) else { panic!("{line}: does not run") };
+        let Some(Invocation::Serve(args)) = parsed(line) else { panic!("{line}: does not run") };
         Command::new(&args)
     }
 
@@ -92,13 +92,13 @@ mod tests {
         assert_eq!(command("-s -r /x -qQ"), run(true, false, "/x", 0));
         assert_eq!(command("-sw --cib-root=/x -VV"), run(true, true, "/x", 2));
         assert_eq!(command("-ws"), run(true, true, CIB_ROOT, 0));
-        let metadata = Some(Request::Print(
+        let metadata = Some(Invocation::Print(
             Daemon::CibManager.metadata_at(pcmk_daemon::initial_feature_set()),
             None,
         ));
         assert_eq!(parsed("metadata"), metadata);
         assert_eq!(parsed("-V METADATA"), metadata);
-        assert_eq!(parsed("-?"), Some(Request::Print(PROGRAM.help(), None)));
+        assert_eq!(parsed("-?"), Some(Invocation::Print(PROGRAM.help(), None)));
         assert_eq!(command("--settle"), Command::Settle(CIB_ROOT.into()));
         assert_eq!(command("--settle -r /x"), Command::Settle("/x".into()));
         assert_eq!(command("--settle=/y -r /x"), Command::Settle("/y".into()));

@@ -1,18 +1,17 @@
 //! Checks that the cluster user can write to the CIB directory.
 
-use std::error::Error;
 use std::fs::Metadata;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use pcmk_client::ipc::ClusterUser;
+use pcmk_client::ipc::{ClusterUser, ClusterUserError};
 
 /// Why the CIB directory cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DirectoryError {
     #[error("{0}")]
-    NoClusterUser(Box<dyn Error>),
+    NoClusterUser(ClusterUserError),
     #[error(transparent)]
     Inaccessible(#[from] io::Error),
     #[error("it is not a directory")]
@@ -26,7 +25,7 @@ pub(crate) enum DirectoryError {
 
 /// Checks the directory's owner and mode, as upstream's `pcmk__daemon_can_write` does.
 pub(crate) fn check(directory: &Path) -> Result<(), DirectoryError> {
-    let user = ClusterUser::find().map_err(|error| DirectoryError::NoClusterUser(error.into()))?;
+    let user = ClusterUser::find().map_err(DirectoryError::NoClusterUser)?;
     let metadata = std::fs::metadata(directory)?;
     if !metadata.is_dir() {
         return Err(DirectoryError::NotADirectory);

@@ -16,7 +16,7 @@ use std::process::ExitCode;
 use arguments::{Command, ServeOptions};
 use host::Service;
 use host::privileges::Role;
-use pcmk_daemon::{Environment, Options, Started};
+use pcmk_daemon::{Environment, LogOptions, ProcessSetup};
 use sansio::edge::Level;
 
 /// The daemon's name, in logs and in the settings that name daemons.
@@ -43,12 +43,12 @@ pub fn main() -> ExitCode {
 }
 
 fn serve(args: ServeOptions) -> ExitCode {
-    let environment = Environment::of_process();
-    let options = Options { verbosity: args.verbose, log_files: Vec::new() };
-    let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Based, &environment, &options);
+    let environment = Environment::from_process();
+    let options = LogOptions { verbosity: args.verbose, log_files: Vec::new() };
+    let ProcessSetup { config: mut process, warnings } =
+        pcmk_daemon::prepare_process(Role::Based, &environment, &options);
     process.state_folder = Some(args.root.clone());
-    process.recorder = pcmk_daemon::recorder();
+    process.recorder = pcmk_daemon::recorder_config();
     if pcmk_client::ipc::Client::connect(based::SERVICES[0]).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
         host::say_once(&process, "main", &[(Level::Error, &why)]);
@@ -77,7 +77,7 @@ fn serve(args: ServeOptions) -> ExitCode {
                 config.limits.queue_bytes_of_all = 2 * DAEMON_BACKLOG_BYTES;
                 process.services.push(Service { config, rule, waits_for_ready: true });
             }
-            Err(why) => return fail(&process, exit::FATAL, &why),
+            Err(why) => return fail(&process, exit::FATAL, &why.to_string()),
         }
     }
     process.exits = host::Exits { cannot_start: exit::NO_INPUT, ..host::Exits::default() };

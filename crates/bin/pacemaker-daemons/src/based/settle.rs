@@ -5,7 +5,6 @@
 //! unit runs this after the daemon, and package scripts before a removal. Administrators run it
 //! before another program reads the file.
 
-use std::error::Error;
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -13,8 +12,8 @@ use std::time::Duration;
 use host::privileges::Role;
 use nix::unistd::Uid;
 use pcmk_client::cib_files::Settled;
-use pcmk_client::ipc::ClusterUser;
-use pcmk_daemon::{Environment, Options};
+use pcmk_client::ipc::{ClusterUser, ClusterUserError};
+use pcmk_daemon::{Environment, LogOptions};
 use pcmk_types::codes::ExitCode as Exit;
 use sansio::edge::Level;
 
@@ -26,9 +25,9 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 /// Settles the files in a directory. It also succeeds if there is nothing to do.
 pub(crate) fn settle(directory: &Path) -> ExitCode {
     let (code, lines) = try_settle(directory);
-    let environment = Environment::of_process();
-    let options = Options { verbosity: 0, log_files: Vec::new() };
-    let process = pcmk_daemon::start(Role::Based, &environment, &options).config;
+    let environment = Environment::from_process();
+    let options = LogOptions { verbosity: 0, log_files: Vec::new() };
+    let process = pcmk_daemon::prepare_process(Role::Based, &environment, &options).config;
     let lines: Vec<_> = lines.iter().map(|(level, text)| (*level, text.as_str())).collect();
     host::say_once(&process, "cib", &lines);
     for (_, text) in lines.iter().filter(|(level, _)| *level != Level::Error) {
@@ -60,13 +59,13 @@ fn try_settle(directory: &Path) -> (Exit, Vec<(Level, String)>) {
                 directory.display()
             ),
         ),
-        Err(why) => failed(Exit::IOERR, why),
+        Err(error) => failed(Exit::IOERR, error.to_string()),
     }
 }
 
 /// The files belong to the cluster user, and settling needs no more privileges than that user has.
 fn become_cluster_user() -> Result<(), SwitchUserError> {
-    let user = ClusterUser::find().map_err(|error| SwitchUserError::NoClusterUser(error.into()))?;
+    let user = ClusterUser::find().map_err(SwitchUserError::NoClusterUser)?;
     match Uid::effective() {
         uid if uid.as_raw() == user.uid => Ok(()),
         uid if uid.is_root() => Role::Based.privileges().apply().map_err(SwitchUserError::Failed),
@@ -77,7 +76,7 @@ fn become_cluster_user() -> Result<(), SwitchUserError> {
 #[derive(Debug, thiserror::Error)]
 enum SwitchUserError {
     #[error("{0}")]
-    NoClusterUser(Box<dyn Error>),
+    NoClusterUser(ClusterUserError),
     #[error("{0}")]
     Failed(host::privileges::Refusal),
     #[error("{DAEMON} --settle must be run as root or hacluster")]

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use based::{Based, Config, Files};
 use host::Made;
 use messaging::cluster::Kind;
-use pcmk_client::ipc::ClusterUser;
+use pcmk_client::ipc::{ClusterUser, ClusterUserError};
 use pcmk_daemon::{Environment, Machine};
 use pcmk_types::FeatureSet;
 use sansio::Now;
@@ -25,7 +25,7 @@ pub(crate) enum StartError {
     #[error("cannot read /dev/urandom: {0}")]
     Random(io::Error),
     #[error("{0}")]
-    NoClusterUser(host::BoxError),
+    NoClusterUser(ClusterUserError),
 }
 
 /// Creates the core, and the encoding of its configuration for flight recordings.
@@ -43,7 +43,7 @@ pub(crate) fn core(
         keep_status: args.stand_alone,
         ..Files::written(&args.root, random().map_err(StartError::Random)?)
     };
-    let user = ClusterUser::find().map_err(|error| StartError::NoClusterUser(error.into()))?;
+    let user = ClusterUser::find().map_err(StartError::NoClusterUser)?;
     let config = Config {
         cluster: (!args.stand_alone).then(cluster),
         codec: pcmk_client::ipc::codec(),

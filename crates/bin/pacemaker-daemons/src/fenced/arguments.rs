@@ -1,7 +1,7 @@
 //! The command line.
 
 use cli_help::Opt;
-use pcmk_daemon::{Arguments, LOGFILE_OPTION, Program, Word};
+use pcmk_daemon::{Arguments, LOGFILE_OPTION, PrintCommand, Program};
 use pcmk_types::options::Daemon;
 
 pub(crate) const PROGRAM: Program = Program {
@@ -12,12 +12,12 @@ pub(crate) const PROGRAM: Program = Program {
         Opt::new("stand-alone-w-cpg", 'c', "Connect to Corosync, but not to the CIB (for testing)"),
         LOGFILE_OPTION,
     ],
-    words: &[Word {
+    commands: &[PrintCommand {
         name: "metadata",
         help: "the parameters common to all fence devices, as XML",
         text: || Daemon::Fencer.metadata_at(pcmk_daemon::initial_feature_set()),
     }],
-    single_word: false,
+    single_operand: false,
 };
 
 /// The options that select what the fencer connects to.
@@ -35,16 +35,16 @@ impl RunOptions {
 
 #[cfg(test)]
 mod tests {
-    use pcmk_daemon::Request;
+    use pcmk_daemon::Invocation;
 
     use super::*;
 
-    fn parsed(line: &str) -> Option<Request> {
+    fn parsed(line: &str) -> Option<Invocation> {
         PROGRAM.parse(["fenced"].into_iter().chain(line.split_whitespace())).ok()
     }
 
     fn served(line: &str) -> Arguments {
-        let Some(Request::Serve(args)) = parsed(line) else { panic!("{line}: does not run") };
+        let Some(Invocation::Serve(args)) = parsed(line) else { panic!("{line}: does not run") };
         args
     }
 
@@ -63,12 +63,12 @@ mod tests {
         assert_eq!((logs.verbosity, logs.log_files), (2, vec!["/a".to_owned()]));
         assert_eq!(
             parsed("metadata"),
-            Some(Request::Print(
+            Some(Invocation::Print(
                 Daemon::Fencer.metadata_at(pcmk_daemon::initial_feature_set()),
                 None
             ))
         );
-        assert_eq!(parsed("-?"), Some(Request::Print(PROGRAM.help(), None)));
+        assert_eq!(parsed("-?"), Some(Invocation::Print(PROGRAM.help(), None)));
         assert!(parsed("--bogus").is_none() && parsed("file").is_none());
     }
 }

@@ -17,7 +17,7 @@ use host::Made;
 use host::privileges::Role;
 use messaging::cluster::Kind;
 use messaging::cpg;
-use pcmk_daemon::{Arguments, Environment, Machine, Started};
+use pcmk_daemon::{Arguments, Environment, Machine, ProcessSetup};
 use pcmk_proto::fencer::SERVICE;
 use supervisor::PanicAction;
 
@@ -31,10 +31,10 @@ pub fn main() -> ExitCode {
 }
 
 fn serve(args: &Arguments) -> ExitCode {
-    let environment = Environment::of_process();
+    let environment = Environment::from_process();
     let run = RunOptions::new(args);
-    let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Fenced, &environment, &args.logs);
+    let ProcessSetup { config: mut process, warnings } =
+        pcmk_daemon::prepare_process(Role::Fenced, &environment, &args.logs);
     process.state_folder = Some("/var/lib/pacemaker".into());
     let user = match startup::prepare_clustered(&mut process, DAEMON, SERVICE) {
         Ok(user) => user,

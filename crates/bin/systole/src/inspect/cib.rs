@@ -28,7 +28,8 @@ pub(crate) fn connect() -> Result<Client, InspectError> {
 pub(crate) fn live() -> Result<Document, InspectError> {
     let mut cib = query(&mut connect()?, CallOptions::SYNC_CALL)?;
     if corosync::is_quorate(COROSYNC_WAIT)? == Some(false) {
-        cib.set_attr(cib.root().id(), "have-quorum", "0").map_err(pcmk_client::cib::Error::Call)?;
+        cib.set_attr(cib.root().id(), "have-quorum", "0")
+            .map_err(pcmk_client::cib::Error::Encode)?;
     }
     Ok(cib)
 }

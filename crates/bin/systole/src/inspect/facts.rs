@@ -66,7 +66,8 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
             agents.map(|agent| (inspect::audit::agent_name(agent), agent_version(agent))).collect();
         facts.fence_devices = fence_devices(&cib).unwrap_or_default();
     });
-    let sbd = pcmk_daemon::sbd::runs().then(|| sbd(settings::environment_path("sbd").as_deref()));
+    let sbd =
+        pcmk_daemon::sbd::is_running().then(|| sbd(settings::environment_path("sbd").as_deref()));
     let sbd = sbd.transpose().map(|sbd| facts.sbd = sbd);
     facts
         .errors

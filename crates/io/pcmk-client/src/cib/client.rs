@@ -1,38 +1,30 @@
-//! The connection.
+//! A registered connection to the CIB manager: calls, their replies, and notifications.
 
 use std::collections::VecDeque;
-use std::fmt;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use ha_xml::{Document, EditError, ParseOptions};
+use ha_xml::{Document, ParseOptions};
 use messaging::ipc::Flags;
 use pcmk_proto::cib::{self, Call, CallOptions, Incoming, Reply, registration, subscription};
-use pcmk_types::codes::LegacyCode;
 
+use crate::cib::error::{Error, ReplyError};
 use crate::cib::remote::{RemoteError, RemoteLink, RemoteServer};
 
-/// How long a call waits where nothing else is said, as in `cibadmin`.
-const TIMEOUT: Duration = Duration::from_secs(30);
-/// Notifications that are kept while an answer is waited for. Beyond it the
-/// oldest goes: who falls so far behind must query anyway.
-const MOST_KEPT: usize = 1000;
+/// How long a call waits for its reply by default, as in `cibadmin`.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
+/// How many notifications are queued while calls wait for their replies. Beyond that, the oldest is
+/// dropped, because a client that is so far behind must query the CIB anyway.
+const MAX_QUEUED_NOTIFICATIONS: usize = 1000;
 
-const ENOTCONN: i32 = 107;
-const ECOMM: i32 = 70;
-const EPROTO: i32 = 71;
-const ENOMSG: i32 = 42;
-const ETIME: i32 = 62;
-const EINVAL: i32 = 22;
-
-/// The service that is asked.
+/// The CIB manager's IPC service to connect to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Channel {
     /// `cib_ro`: queries only.
     Query,
-    /// `cib_rw`: everything.
+    /// `cib_rw`: all operations.
     Command,
-    /// `cib_shm`: everything, in shared memory whatever the settings say.
+    /// `cib_shm`: all operations, over shared memory regardless of `PCMK_ipc_type`.
     SharedMemory,
 }
 
@@ -46,73 +38,25 @@ impl Channel {
     }
 }
 
-/// Why the daemon could not be asked.
-#[derive(Debug)]
-pub enum Error {
-    /// Nobody serves, or nobody that may be trusted.
-    Unreachable(crate::ipc::Error),
-    /// The daemon would not have us, or not as it should.
-    Registration(String),
-    /// The message could not be sent, or its response did not come.
-    Communication(crate::ipc::Error),
-    /// The answer did not come in time.
-    TimedOut,
-    /// What came is no answer to what was asked.
-    NoAnswer(String),
-    /// What was to be sent cannot stand in a message.
-    Call(EditError),
-    /// The connection to another machine failed.
-    Remote(RemoteError),
-}
-
-impl Error {
-    /// The code that libcib gives in this case.
-    pub fn code(&self) -> LegacyCode {
-        LegacyCode(-match self {
-            Self::Unreachable(_) => ENOTCONN,
-            Self::Registration(_) => EPROTO,
-            Self::Communication(_) => ECOMM,
-            Self::TimedOut => ETIME,
-            Self::NoAnswer(_) => ENOMSG,
-            Self::Call(_) => EINVAL,
-            Self::Remote(why) => why.errno(),
-        })
-    }
-}
-
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unreachable(why) => write!(f, "cannot connect to the CIB manager: {why}"),
-            Self::Registration(why) => write!(f, "cannot register with the CIB manager: {why}"),
-            Self::Communication(why) => write!(f, "cannot communicate with the CIB manager: {why}"),
-            Self::TimedOut => f.write_str("the request to the CIB manager timed out"),
-            Self::NoAnswer(why) => write!(f, "invalid reply from the CIB manager: {why}"),
-            Self::Call(why) => write!(f, "cannot encode the CIB request: {why}"),
-            Self::Remote(why) => why.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for Error {}
-
 enum Link {
     Local(Box<crate::ipc::Client>),
     Remote(Box<RemoteLink>),
 }
 
-/// A client that has registered.
+/// A connection that is registered with the CIB manager.
 pub struct Client {
     link: Link,
-    token: String,
-    number: i32,
+    /// The ID that the CIB manager assigned at registration. Each call carries it.
+    client_id: String,
+    last_call_id: i32,
     timeout: Duration,
+    /// The notifications that arrived while a call was waiting for its reply.
     notifications: VecDeque<Document>,
 }
 
 impl Client {
-    /// Connects and registers. `name` is what logs and the stamps of changes
-    /// will say; not who it is.
+    /// Connects to the local CIB manager and registers. `name` appears in its log and as the
+    /// `update-client` of changes. It has no effect on permissions.
     ///
     /// # Errors
     /// [`Error::Unreachable`], [`Error::Registration`], [`Error::Communication`].
@@ -135,15 +79,15 @@ impl Client {
     }
 
     fn register(mut ipc: crate::ipc::Client, name: &str) -> Result<Self, Error> {
-        let hello = registration(name);
-        let answer = ipc.request(hello.as_bytes(), None).map_err(Error::Communication)?;
-        let answer = parse(&answer.text).map_err(Error::Registration)?;
-        let answer = Incoming(answer.root());
-        match answer.token() {
-            Some(token) => Ok(Self::new(Link::Local(Box::new(ipc)), token.to_string())),
+        let request = registration(name);
+        let response = ipc.request(request.as_bytes(), None).map_err(Error::Communication)?;
+        let reply = parse(&response.text).map_err(Error::Registration)?;
+        let reply = Incoming(reply.root());
+        match reply.token() {
+            Some(client_id) => Ok(Self::new(Link::Local(Box::new(ipc)), client_id.to_string())),
             None => {
-                let operation = answer.operation().unwrap_or("unnamed");
-                Err(Error::Registration(format!("unexpected '{operation}' reply, or no client ID")))
+                let operation = reply.operation().unwrap_or("unnamed").to_owned();
+                Err(Error::Registration(ReplyError::NoClientId { operation }))
             }
         }
     }
@@ -153,124 +97,136 @@ impl Client {
     /// # Errors
     /// [`Error::Remote`].
     pub fn connect_remote(server: &RemoteServer, name: &str) -> Result<Self, Error> {
-        let (link, token) = RemoteLink::open(server, name).map_err(Error::Remote)?;
-        Ok(Self::new(Link::Remote(Box::new(link)), token))
+        let (link, client_id) = RemoteLink::open(server, name).map_err(Error::Remote)?;
+        Ok(Self::new(Link::Remote(Box::new(link)), client_id))
     }
 
-    fn new(link: Link, token: String) -> Self {
-        Self { link, token, number: 0, timeout: TIMEOUT, notifications: VecDeque::new() }
+    fn new(link: Link, client_id: String) -> Self {
+        Self {
+            link,
+            client_id,
+            last_call_id: 0,
+            timeout: DEFAULT_TIMEOUT,
+            notifications: VecDeque::new(),
+        }
     }
 
-    /// How long a call waits for its answer from now on.
+    /// Sets how long later calls wait for their replies.
     pub fn set_timeout(&mut self, timeout: Duration) {
         self.timeout = timeout;
     }
 
-    /// Calls and waits for the answer: for the response of a synchronous call,
-    /// else for the event.
+    /// Sends a call and waits for its reply.
+    ///
+    /// Over local IPC, the reply to a call with `SYNC_CALL` arrives as the IPC response, and the
+    /// reply to any other call as an IPC event.
     ///
     /// # Errors
-    /// Nothing came in time, or nothing that could be understood. A refusal by
-    /// the daemon is a reply with its code.
+    /// No valid reply arrived in time. A call that the CIB manager rejects is not an error here:
+    /// its reply has the return code.
     pub fn call(&mut self, call: Call<'_>) -> Result<Reply, Error> {
-        self.number = self.number.checked_add(1).unwrap_or(1);
-        let text = call.to_tool_xml(&self.token, self.number).map_err(Error::Call)?.into_bytes();
-        let answer = match &mut self.link {
+        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
+        let request = call.to_tool_xml(&self.client_id, self.last_call_id);
+        let request = request.map_err(Error::Encode)?.into_bytes();
+        let reply = match &mut self.link {
             Link::Local(ipc) if call.options.has(CallOptions::SYNC_CALL) => {
-                let answer = ipc.request(&text, Some(self.timeout));
-                let text = answer.map_err(Error::Communication)?.text;
+                let response = ipc.request(&request, Some(self.timeout));
+                let text = response.map_err(Error::Communication)?.text;
                 if let Some((envelope, output)) = split_large_reply(&text)
                     && let Some(code) = Incoming(envelope.root()).result()
                 {
-                    self.is_ours(&envelope)?;
-                    let output = parse_range(text, output).map_err(Error::NoAnswer)?;
-                    return Ok(Reply::with(code, Some(output)));
+                    self.check_call_id(&envelope)?;
+                    return Ok(Reply::with(code, Some(parse_range(text, output)?)));
                 }
-                let answer = parse(&text).map_err(Error::NoAnswer)?;
-                self.is_ours(&answer)?;
-                answer
+                let reply = parse(&text)?;
+                self.check_call_id(&reply)?;
+                reply
             }
             Link::Local(ipc) => {
-                ipc.send(Flags::NONE, &text).map_err(Error::Communication)?;
-                self.answer()?
+                ipc.send(Flags::NONE, &request).map_err(Error::Communication)?;
+                self.wait_for_reply()?
             }
             Link::Remote(link) => {
-                link.send_call(&text, self.timeout).map_err(Error::Remote)?;
-                self.answer()?
+                link.send_call(&request, self.timeout).map_err(Error::Remote)?;
+                self.wait_for_reply()?
             }
         };
-        let reply = Reply::read(answer);
-        reply.ok_or_else(|| Error::NoAnswer("it has no return code".into()))
+        Reply::read(reply).ok_or(Error::InvalidReply(ReplyError::NoReturnCode))
     }
 
-    fn is_ours(&self, answer: &Document) -> Result<(), Error> {
-        match Incoming(answer.root()).call_id() {
-            Some(number) if number == self.number => Ok(()),
-            Some(number) => {
-                let wanted = self.number;
-                Err(Error::NoAnswer(format!("it has call ID {number}, expected {wanted}")))
-            }
-            None => Err(Error::NoAnswer("it has no call ID".into())),
+    /// Checks that a reply belongs to the last call.
+    fn check_call_id(&self, reply: &Document) -> Result<(), ReplyError> {
+        let expected = self.last_call_id;
+        match Incoming(reply.root()).call_id() {
+            Some(found) if found == expected => Ok(()),
+            Some(found) => Err(ReplyError::WrongCallId { found, expected }),
+            None => Err(ReplyError::NoCallId),
         }
     }
 
-    /// The event that answers the last call. Answers to calls that were given
-    /// up on are dropped.
-    fn answer(&mut self) -> Result<Document, Error> {
-        let end = Instant::now() + self.timeout;
+    /// Waits for the reply to the last call. Late replies to calls that timed out are dropped.
+    fn wait_for_reply(&mut self) -> Result<Document, Error> {
+        let deadline = Instant::now() + self.timeout;
         loop {
-            let event = self.receive(end, RemoteLink::reply)?;
-            if Incoming(event.root()).is_notification() {
-                self.keep(event);
-            } else if self.is_ours(&event).is_ok() {
-                return Ok(event);
+            let message = self.receive(deadline, RemoteLink::receive_reply)?;
+            if Incoming(message.root()).is_notification() {
+                self.queue_notification(message);
+            } else if self.check_call_id(&message).is_ok() {
+                return Ok(message);
             }
         }
     }
 
-    fn keep(&mut self, notification: Document) {
-        if self.notifications.len() >= MOST_KEPT {
+    fn queue_notification(&mut self, notification: Document) {
+        if self.notifications.len() >= MAX_QUEUED_NOTIFICATIONS {
             self.notifications.pop_front();
         }
         self.notifications.push_back(notification);
+        debug_assert!(self.notifications.len() <= MAX_QUEUED_NOTIFICATIONS);
     }
 
-    /// The next local event, or what `remote` reads from a remote link.
+    /// Receives the next IPC event of a local link. A remote link has separate connections for
+    /// replies and notifications, and `receive_remote` reads from one of them.
     fn receive(
         &mut self,
-        end: Instant,
-        remote: impl FnOnce(&mut RemoteLink, Duration) -> Result<Option<Vec<u8>>, RemoteError>,
+        deadline: Instant,
+        receive_remote: impl FnOnce(&mut RemoteLink, Duration) -> Result<Option<Vec<u8>>, RemoteError>,
     ) -> Result<Document, Error> {
-        let left = end.saturating_duration_since(Instant::now());
-        match &mut self.link {
-            Link::Local(ipc) => match ipc.event(Some(left)) {
-                Ok(event) => parse(&event.text).map_err(Error::NoAnswer),
-                Err(crate::ipc::Error::Connection(qb_ipc::Error::TimedOut)) => Err(Error::TimedOut),
-                Err(why) => Err(Error::Communication(why)),
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        let text = match &mut self.link {
+            Link::Local(ipc) => match ipc.event(Some(remaining)) {
+                Ok(event) => event.text,
+                Err(crate::ipc::Error::Connection(qb_ipc::Error::TimedOut)) => {
+                    return Err(Error::TimedOut);
+                }
+                Err(error) => return Err(Error::Communication(error)),
             },
             Link::Remote(link) => {
-                let text = remote(link, left).map_err(Error::Remote)?.ok_or(Error::TimedOut)?;
-                parse(&text).map_err(Error::NoAnswer)
+                receive_remote(link, remaining).map_err(Error::Remote)?.ok_or(Error::TimedOut)?
             }
-        }
+        };
+        Ok(parse(&text)?)
     }
 
-    /// Asks for notifications of a kind, such as `cib_diff_notify`, or for none
-    /// any more.
+    /// Subscribes to notifications of one kind, such as `cib_diff_notify`, or unsubscribes.
     ///
     /// # Errors
-    /// The daemon did not acknowledge it.
-    pub fn notify(&mut self, kind: &str, wanted: bool) -> Result<(), Error> {
+    /// The request could not be sent, or the local CIB manager did not acknowledge it.
+    #[deprecated = "later:notify=set_subscription"]
+    pub fn notify(&mut self, kind: &str, is_enabled: bool) -> Result<(), Error> {
         match &mut self.link {
             Link::Local(ipc) => {
-                let answer = ipc.request(subscription(kind, wanted).as_bytes(), Some(self.timeout));
-                answer.map(drop).map_err(Error::Communication)
+                let response =
+                    ipc.request(subscription(kind, is_enabled).as_bytes(), Some(self.timeout));
+                response.map(drop).map_err(Error::Communication)
             }
-            Link::Remote(link) => link.subscribe(kind, wanted, self.timeout).map_err(Error::Remote),
+            Link::Remote(link) => {
+                link.subscribe(kind, is_enabled, self.timeout).map_err(Error::Remote)
+            }
         }
     }
 
-    /// Becomes readable when a notification comes, or the end.
+    /// A descriptor that becomes readable when a notification arrives or the connection closes.
     pub fn fd(&self) -> std::os::fd::BorrowedFd<'_> {
         match &self.link {
             Link::Local(ipc) => ipc.fd(),
@@ -278,45 +234,48 @@ impl Client {
         }
     }
 
-    /// The next notification: `subt` of its root is its kind.
+    /// Waits for the next notification. The attribute `subt` of its root element has its kind.
     ///
     /// # Errors
-    /// [`Error::TimedOut`], or the connection has ended.
+    /// [`Error::TimedOut`], or the connection has failed.
+    #[deprecated = "later:notification=next_notification"]
     pub fn notification(&mut self, timeout: Duration) -> Result<Document, Error> {
-        let end = Instant::now() + timeout;
+        let deadline = Instant::now() + timeout;
         loop {
-            if let Some(kept) = self.notifications.pop_front() {
-                return Ok(kept);
+            if let Some(queued) = self.notifications.pop_front() {
+                return Ok(queued);
             }
-            let event = self.receive(end, RemoteLink::event)?;
-            if Incoming(event.root()).is_notification() {
-                return Ok(event);
+            let message = self.receive(deadline, RemoteLink::receive_notification)?;
+            if Incoming(message.root()).is_notification() {
+                return Ok(message);
             }
         }
     }
 }
 
-/// The envelope of a reply that holds a large CIB, and the position of that CIB.
+/// Splits a reply that holds a large CIB into the parsed envelope and the CIB's position in `text`,
+/// so that the CIB need not be copied out of the envelope. Returns `None` for any other reply.
 fn split_large_reply(text: &[u8]) -> Option<(Document, Range<usize>)> {
-    const LARGE: usize = 1 << 20;
-    let text = str::from_utf8(Some(text).filter(|text| text.len() >= LARGE)?).ok()?;
-    let (head, rest) = text.split_once("<cib_calldata>")?;
-    let (output, tail) = rest.rsplit_once("</cib_calldata>")?;
+    const MIN_LARGE_BYTES: usize = 1 << 20;
+    let text = str::from_utf8(Some(text).filter(|text| text.len() >= MIN_LARGE_BYTES)?).ok()?;
+    let (before, rest) = text.split_once("<cib_calldata>")?;
+    let (output, after) = rest.rsplit_once("</cib_calldata>")?;
     let start = text.len() - rest.len();
-    let envelope = parse([head, tail].concat().as_bytes()).ok()?;
+    let envelope = parse([before, after].concat().as_bytes()).ok()?;
     output.ends_with("</cib>").then_some((envelope, start..start + output.len()))
 }
 
-/// Parses a part of a reply without copying it.
-fn parse_range(mut text: Vec<u8>, range: Range<usize>) -> Result<Document, String> {
+/// Parses a part of a reply without copying it. The text before the range is overwritten with
+/// spaces, which XML allows in front of the root element.
+fn parse_range(mut text: Vec<u8>, range: Range<usize>) -> Result<Document, ReplyError> {
     text.truncate(range.end);
     text[..range.start].fill(b' ');
     Document::adopt(text, ParseOptions::keeping_text()).or_else(|text| parse(&text))
 }
 
 /// Parses a message. Text nodes are kept, because a tool prints what a query found.
-fn parse(text: &[u8]) -> Result<Document, String> {
-    Document::parse_with(text, ParseOptions::keeping_text()).map_err(|why| why.to_string())
+fn parse(text: &[u8]) -> Result<Document, ReplyError> {
+    Ok(Document::parse_with(text, ParseOptions::keeping_text())?)
 }
 
 #[cfg(test)]

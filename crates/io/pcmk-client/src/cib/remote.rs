@@ -2,11 +2,11 @@
 //!
 //! Source: `lib/cib/cib_remote.c` of Pacemaker 2.1.9.
 
-use std::fmt;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::Duration;
 
 use ha_xml::Document;
+use nix::errno::Errno;
 use nix::sys::socket::{setsockopt, sockopt};
 use pcmk_proto::cib::Incoming;
 use tls::Security;
@@ -33,63 +33,46 @@ pub struct RemoteServer {
 }
 
 /// Why a remote connection failed. The messages leave out the server, which the caller names.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum RemoteError {
-    /// There is no TCP connection.
+    /// The TCP connection could not be established.
+    #[error(
+        "{0}; check CIB_server and CIB_port, and that Pacemaker was started there after the port \
+         was configured"
+    )]
     Connect(tls::Error),
     /// TLS could not be set up.
+    #[error("{0}; for a remote-clear-port, set CIB_encrypted=false")]
     Tls(tls::Error),
     /// The user or the password has a character that XML cannot hold.
+    #[error("the user or the password has a control character")]
     Credentials,
     /// The server closed the connection instead of accepting the login.
+    #[error(
+        "the server refused the login; check CIB_user, the password and CIB_encrypted, or see the \
+         server's log for the reason"
+    )]
     Refused,
-    /// The server did not answer the login in time.
+    #[error("the server did not answer the login within {LOGIN_TIMEOUT:?}")]
     LoginTimedOut,
-    /// The server's answer to the login is not that of a CIB manager.
+    /// The server's reply to the login is not that of a CIB manager.
+    #[error("the server is not a CIB manager; check CIB_port and CIB_encrypted")]
     Protocol,
-    /// An established connection failed.
+    #[error("the connection was lost: {0}")]
     Lost(tls::Error),
 }
 
 impl RemoteError {
     /// The error number that libcib reports in this case.
-    pub(crate) fn errno(&self) -> i32 {
-        use nix::errno::Errno;
-        (match self {
+    pub(crate) fn errno(&self) -> Errno {
+        match self {
             Self::Connect(_) | Self::LoginTimedOut | Self::Lost(_) => Errno::ENOTCONN,
             Self::Tls(_) => Errno::EPERM,
             Self::Credentials => Errno::EINVAL,
             Self::Refused | Self::Protocol => Errno::EPROTO,
-        }) as i32
-    }
-}
-
-impl fmt::Display for RemoteError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Connect(why) => write!(
-                f,
-                "{why}; check CIB_server and CIB_port, and that Pacemaker was started there after \
-                 the port was configured"
-            ),
-            Self::Tls(why) => write!(f, "{why}; for a remote-clear-port, set CIB_encrypted=false"),
-            Self::Credentials => f.write_str("the user or the password has a control character"),
-            Self::Refused => f.write_str(
-                "the server refused the login; check CIB_user, the password and CIB_encrypted, or \
-                 see the server's log for the reason",
-            ),
-            Self::LoginTimedOut => {
-                write!(f, "the server did not answer the login within {LOGIN_TIMEOUT:?}")
-            }
-            Self::Protocol => {
-                f.write_str("the server is not a CIB manager; check CIB_port and CIB_encrypted")
-            }
-            Self::Lost(why) => write!(f, "the connection was lost: {why}"),
         }
     }
 }
-
-impl std::error::Error for RemoteError {}
 
 /// One connection for calls and, once it is needed, one for notifications.
 ///
@@ -113,22 +96,25 @@ impl RemoteLink {
         self.calls.send(text, timeout).map_err(RemoteError::Lost)
     }
 
-    /// The next reply, or `None` if the time ran out.
-    pub(crate) fn reply(&mut self, timeout: Duration) -> Result<Option<Vec<u8>>, RemoteError> {
+    /// Waits for the next reply. Returns `None` on a timeout.
+    pub(crate) fn receive_reply(
+        &mut self,
+        timeout: Duration,
+    ) -> Result<Option<Vec<u8>>, RemoteError> {
         self.calls.receive(Some(timeout)).map_err(RemoteError::Lost)
     }
 
     pub(crate) fn subscribe(
         &mut self,
         kind: &str,
-        is_wanted: bool,
+        is_enabled: bool,
         timeout: Duration,
     ) -> Result<(), RemoteError> {
         // A remote server accepts only this element, unlike a local one.
         let text = format!(
             "<cib_command cib_op=\"cib_notify\" cib_notify_type=\"{kind}\" \
              cib_notify_activate=\"{}\"/>",
-            u8::from(is_wanted)
+            u8::from(is_enabled)
         );
         let stream = match &mut self.notifications {
             Some(stream) => stream,
@@ -137,8 +123,11 @@ impl RemoteLink {
         stream.send(text.as_bytes(), timeout).map_err(RemoteError::Lost)
     }
 
-    /// The next notification, or `None` if the time ran out.
-    pub(crate) fn event(&mut self, timeout: Duration) -> Result<Option<Vec<u8>>, RemoteError> {
+    /// Waits for the next notification. Returns `None` on a timeout.
+    pub(crate) fn receive_notification(
+        &mut self,
+        timeout: Duration,
+    ) -> Result<Option<Vec<u8>>, RemoteError> {
         let stream = self.notifications.as_mut().unwrap_or(&mut self.calls);
         stream.receive(Some(timeout)).map_err(RemoteError::Lost)
     }
@@ -148,17 +137,18 @@ impl RemoteLink {
     }
 }
 
+/// Opens a connection and logs in. Returns it with the client ID that the server assigned.
 fn log_in(server: &RemoteServer, name: &str) -> Result<(tls::Client, String), RemoteError> {
     let login = login_message(server, name).map_err(|_| RemoteError::Credentials)?;
     let mut stream = connect(server)?;
     let sent = stream.send(login.as_bytes(), LOGIN_TIMEOUT);
-    let answer = match sent.and_then(|()| stream.receive(Some(LOGIN_TIMEOUT))) {
-        Ok(Some(answer)) => Document::parse(&answer).map_err(|_| RemoteError::Protocol)?,
+    let reply = match sent.and_then(|()| stream.receive(Some(LOGIN_TIMEOUT))) {
+        Ok(Some(reply)) => Document::parse(&reply).map_err(|_| RemoteError::Protocol)?,
         Ok(None) | Err(tls::Error::TimedOut) => return Err(RemoteError::LoginTimedOut),
         Err(tls::Error::Frame(_)) => return Err(RemoteError::Protocol),
         Err(_) => return Err(RemoteError::Refused),
     };
-    let id = Incoming(answer.root()).token().ok_or(RemoteError::Protocol)?;
+    let id = Incoming(reply.root()).token().ok_or(RemoteError::Protocol)?;
     Ok((stream, id.to_owned()))
 }
 
@@ -167,13 +157,13 @@ fn connect(server: &RemoteServer) -> Result<tls::Client, RemoteError> {
     let settings = server.tls.clone().unwrap_or_default();
     let connected =
         tls::Client::connect(&server.host, server.port, security, &settings, CONNECT_TIMEOUT);
-    let stream = connected.map_err(|why| match why {
+    let stream = connected.map_err(|cause| match cause {
         // A server that expects clear text resets the connection during the handshake.
         tls::Error::Io(ref error) if error.kind() == std::io::ErrorKind::ConnectionReset => {
-            RemoteError::Tls(why)
+            RemoteError::Tls(cause)
         }
-        tls::Error::Io(_) | tls::Error::TimedOut => RemoteError::Connect(why),
-        _ => RemoteError::Tls(why),
+        tls::Error::Io(_) | tls::Error::TimedOut => RemoteError::Connect(cause),
+        _ => RemoteError::Tls(cause),
     })?;
     // Without keepalive, crm_mon would show the last status of a fenced server for ever.
     let _ = setsockopt(&stream, sockopt::KeepAlive, &true)

@@ -1,188 +1,122 @@
-//! The CIB's files without its daemon.
+//! Access to the CIB's files without the CIB manager.
 //!
-//! A daemon that was killed may leave changes in `cib.journal` that `cib.xml`
-//! does not have. [`settle`] brings `cib.xml` up to date and takes the journal
-//! away, as the daemon's next start would: whatever reads `cib.xml` by itself (the
-//! reference, pcs, a tool with `CIB_file`) is preceded by it. [`current`] says
-//! what the configuration is without touching anything, also while the daemon
-//! runs.
+//! A CIB manager that was killed may leave changes in `cib.journal` that `cib.xml` lacks.
+//!
+//! - [`settle`] applies the journal to `cib.xml` and removes it, as the daemon's next start would.
+//!   It must run before another program reads `cib.xml` directly: upstream's daemon, pcs, or a tool
+//!   with `CIB_file`.
+//! - [`read_current`] returns the configuration without changing any file. It also works while the
+//!   daemon is running.
 
-use std::fs::File;
-use std::io::Read;
+mod blocking_store;
+mod error;
+
 use std::path::Path;
 use std::time::Duration;
 
-use cib_store::{Config, From, Input, Output, Started, Store, names};
+use cib_store::{From, Input, names};
 use ha_xml::Document;
 use host::files::Folder;
+use nix::libc::{ENOENT, EWOULDBLOCK};
 use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, Level, Listing};
-use sansio::{Cancel, Core, Job, Mono, Now, Wall};
 
-/// What the system says when another process has the directory locked.
-const EWOULDBLOCK: i32 = 11;
-const ENOENT: i32 = 2;
-/// How often files that change meanwhile are read.
-const TRIES: usize = 20;
+use blocking_store::{Access, BlockingStore};
+pub use error::CibFilesError;
 
-/// What settling came to.
+/// How often [`read_current`] tries to read files that the daemon keeps changing.
+const MAX_READ_ATTEMPTS: usize = 20;
+
+/// The result of [`settle`].
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Settled=SettleOutcome"]
 pub enum Settled {
-    /// There was nothing to do.
+    /// There is no journal, or no such directory.
+    #[deprecated = "later:Nothing=NoJournal"]
     Nothing,
-    /// `cib.xml` is up to date. What the start of a daemon would have logged.
+    /// `cib.xml` is up to date. These are the lines that a starting daemon would have logged.
     Done(Vec<(Level, String)>),
-    /// The daemon runs, and keeps its files itself; see [`current`].
+    /// Another process, normally the running daemon, has locked the files. Use [`read_current`].
     InUse,
 }
 
-/// Brings `cib.xml` in `folder` up to date with its journal. New files belong to
-/// `owner` (user, group), else to whom the process runs as. Whoever has the files
-/// in use is waited for as long as `patience` says.
+/// Applies the journal in `directory` to `cib.xml`, and removes the journal.
+///
+/// New files belong to `owner`, a user ID and a group ID, or else to this process's user. If
+/// another process has locked the directory, this waits for up to `lock_timeout`.
 ///
 /// # Errors
-/// Why it cannot be done, for the administrator; the journal stays then.
+/// The files cannot be read or written. The journal is then left in place.
 pub fn settle(
-    folder: &Path,
+    directory: &Path,
     owner: Option<(u32, u32)>,
-    patience: Duration,
-) -> Result<Settled, String> {
-    let files = Folder::locked(folder).patient(patience);
-    let files = owner.iter().fold(files, |files, (uid, gid)| files.owned_by(*uid, *gid));
-    let listed = match files.perform(&[list()]) {
-        Err(FilesFailed { error: FileError::System(EWOULDBLOCK), .. }) => {
-            return Ok(Settled::InUse);
-        }
-        Err(FilesFailed { error: FileError::System(ENOENT), .. }) => return Ok(Settled::Nothing),
-        listed => listing(listed.map_err(|failed| said(folder, failed))?),
+    lock_timeout: Duration,
+) -> Result<Settled, CibFilesError> {
+    let mut files = Folder::locked(directory).patient(lock_timeout);
+    if let Some((uid, gid)) = owner {
+        files = files.owned_by(uid, gid);
+    }
+    // The first file operation takes the lock, which is held until `files` is dropped.
+    let entries = match list_cib_files(&files) {
+        Ok(entries) => entries,
+        Err(FileError::System(EWOULDBLOCK)) => return Ok(Settled::InUse),
+        Err(FileError::System(ENOENT)) => return Ok(Settled::Nothing),
+        Err(error) => return Err(CibFilesError::unreadable(directory, error)),
     };
-    if !listed.iter().any(|file| file.name == names::JOURNAL) {
+    if !has_journal(&entries) {
         return Ok(Settled::Nothing);
     }
-    let mut desk = Desk::new(config(folder, true)?, files);
-    let started = desk.start()?;
-    if started.from != From::Nothing {
-        desk.feed(Input::Judged { valid: true });
+
+    let mut store = BlockingStore::new(directory, &files, Access::ReadWrite)?;
+    if store.load()?.from != From::Nothing {
+        // The store waits for this before it writes. The daemon validates the CIB when it starts.
+        store.handle(Input::Judged { valid: true });
     }
-    desk.feed(Input::Stop);
-    if desk.stopped && desk.is_well() {
-        return Ok(Settled::Done(desk.said));
+    // A clean stop writes all changes to `cib.xml` and removes the journal.
+    store.handle(Input::Stop);
+    if store.has_stopped() && list_cib_files(&files).is_ok_and(|entries| !has_journal(&entries)) {
+        return Ok(Settled::Done(store.into_log()));
     }
-    let errors = desk.said.into_iter().filter(|(level, _)| *level == Level::Error);
-    let errors: Vec<String> = errors.map(|(_, text)| text).collect();
-    Err(errors.join("; "))
+    let errors = store.into_log().into_iter().filter(|(level, _)| *level == Level::Error);
+    Err(CibFilesError::NotSettled { logged_errors: errors.map(|(_, text)| text).collect() })
 }
 
-/// The configuration that the files in `folder` come to now, with an empty
-/// status, as a daemon would start with it. Nothing is changed. None: there is
-/// no usable one.
+/// The CIB that a daemon would start with from the files in `directory`, with an empty status, or
+/// `None` if there is no usable one. This changes no file and takes no lock.
 ///
 /// # Errors
-/// Why the files cannot be read.
-pub fn current(folder: &Path) -> Result<Option<Document>, String> {
-    let look = || {
-        let found = Folder::shared(folder).perform(&[list()]);
-        found.map(listing).map_err(|failed| said(folder, failed))
+/// The files cannot be read, or they keep changing.
+#[deprecated = "later:current=read_current"]
+pub fn current(directory: &Path) -> Result<Option<Document>, CibFilesError> {
+    // Each pass opens the directory again, in case it has been replaced.
+    let list = || {
+        list_cib_files(&Folder::shared(directory))
+            .map_err(|error| CibFilesError::unreadable(directory, error))
     };
-    for _ in 0..TRIES {
-        let before = look()?;
-        let mut desk = Desk::new(config(folder, false)?, Folder::shared(folder));
-        let started = desk.start();
-        // A file that is replaced while the others are read makes a mixture.
-        if look()? == before {
-            let started = started?;
-            return Ok((started.from != From::Nothing).then_some(started.cib));
+    for _ in 0..MAX_READ_ATTEMPTS {
+        let before = list()?;
+        let files = Folder::shared(directory);
+        let loaded = BlockingStore::new(directory, &files, Access::ReadOnly)?.load();
+        // If the daemon has replaced a file meanwhile, the files that were read may not belong
+        // together. Neither a result nor an error can then be trusted.
+        if list()? == before {
+            let loaded = loaded?;
+            return Ok((loaded.from != From::Nothing).then_some(loaded.cib));
         }
     }
-    Err(format!("the files in {} change faster than they can be read", folder.display()))
+    Err(CibFilesError::KeepsChanging { directory: directory.to_owned() })
 }
 
-fn list() -> FileStep {
-    FileStep::List { prefix: "cib".into() }
-}
-
-fn listing(found: Vec<FileFound>) -> Vec<Listing> {
-    let files = found.into_iter().filter_map(|found| match found {
-        FileFound::Listed(files) => Some(files),
+fn list_cib_files(files: &Folder) -> Result<Vec<Listing>, FileError> {
+    let results = files
+        .perform(&[FileStep::List { prefix: "cib".into() }])
+        .map_err(|failed: FilesFailed| failed.error)?;
+    let listings = results.into_iter().filter_map(|result| match result {
+        FileFound::Listed(entries) => Some(entries),
         FileFound::Content(_) => None,
     });
-    files.flatten().collect()
+    Ok(listings.flatten().collect())
 }
 
-fn said(folder: &Path, failed: FilesFailed) -> String {
-    let error = match failed.error {
-        FileError::System(errno) => std::io::Error::from_raw_os_error(errno).to_string(),
-        FileError::Changed => "a file changed while it was being read".to_string(),
-    };
-    format!("cannot read {}: {error}", folder.display())
-}
-
-fn config(folder: &Path, writes: bool) -> Result<Config, String> {
-    let mut random = [0; 16];
-    File::open("/dev/urandom")
-        .and_then(|mut source| source.read_exact(&mut random))
-        .map_err(|error| format!("cannot read /dev/urandom: {error}"))?;
-    let (folder, nothing) = (folder.display().to_string(), "<cib/>".into());
-    Ok(Config { folder, writes, keep_status: false, nothing, random })
-}
-
-/// A store whose outputs are done at once.
-struct Desk {
-    store: Store,
-    files: Folder,
-    started: Option<Box<Started>>,
-    refused: Option<String>,
-    stopped: bool,
-    said: Vec<(Level, String)>,
-}
-
-impl Desk {
-    fn new(config: Config, files: Folder) -> Self {
-        let store = Store::new(config);
-        Self { store, files, started: None, refused: None, stopped: false, said: Vec::new() }
-    }
-
-    fn start(&mut self) -> Result<Started, String> {
-        self.work();
-        match self.started.take() {
-            Some(started) => Ok(*started),
-            None => Err(self.refused.take().unwrap_or_else(|| "cannot load the CIB files".into())),
-        }
-    }
-
-    fn feed(&mut self, input: Input) {
-        // No deadline matters to what is done at once.
-        let now = Now { mono: Mono(0), wall: Wall(0), utc_offset_s: 0 };
-        self.store.handle(now, input);
-        self.work();
-    }
-
-    fn work(&mut self) {
-        while let Some(output) = self.store.poll_output() {
-            match output {
-                Output::Files { id, steps, .. } => {
-                    let outcome = self.files.perform(&steps);
-                    self.feed(Input::Files { id, outcome });
-                }
-                Output::MakeBase { id, job } => {
-                    let base = job.run(&Cancel::new(&|| false));
-                    self.feed(Input::BaseMade { id, base });
-                }
-                Output::Started(started) => self.started = Some(started),
-                Output::Refused(why) => self.refused = Some(why),
-                Output::Log { level, text } => self.said.push((level, text)),
-                Output::Stopped => self.stopped = true,
-                Output::Durable(_)
-                | Output::NotDurable(_)
-                | Output::Checked { .. }
-                | Output::State(_) => {}
-            }
-        }
-    }
-
-    /// Whether no journal is left.
-    fn is_well(&self) -> bool {
-        self.files
-            .perform(&[list()])
-            .is_ok_and(|found| !listing(found).iter().any(|file| file.name == names::JOURNAL))
-    }
+fn has_journal(entries: &[Listing]) -> bool {
+    entries.iter().any(|entry| entry.name == names::JOURNAL)
 }

@@ -2,7 +2,6 @@
 //!
 //! Source: Pacemaker 2.1.5's `crm_mon` and `stonith_admin` as observed.
 
-use std::fmt;
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
@@ -14,40 +13,30 @@ use pcmk_proto::fencer::{
 const HISTORY_TIMEOUT_S: i64 = 120;
 
 /// Why a request has no result.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The fencer is not running, or refuses this user.
+    #[error("cannot connect to the fencer: {0}")]
     Unreachable(crate::ipc::Error),
     /// The connection failed or timed out.
+    #[error("cannot communicate with the fencer: {0}")]
     Communication(crate::ipc::Error),
-    /// The fencer's message is invalid.
+    #[error("invalid message from the fencer")]
     Protocol,
 }
-
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unreachable(why) => write!(f, "cannot connect to the fencer: {why}"),
-            Self::Communication(why) => write!(f, "cannot communicate with the fencer: {why}"),
-            Self::Protocol => f.write_str("invalid message from the fencer"),
-        }
-    }
-}
-
-impl std::error::Error for Error {}
 
 /// A registered connection to the local fencer.
 pub struct Client {
     ipc: crate::ipc::Client,
     timeout: Duration,
-    calls: i32,
+    last_call_id: i32,
 }
 
 impl Client {
     /// Registers as `name`. Each request waits for at most `timeout`.
     pub fn connect(name: &str, timeout: Duration) -> Result<Self, Error> {
         let ipc = crate::ipc::Client::connect(SERVICE).map_err(Error::Unreachable)?;
-        let mut client = Self { ipc, timeout, calls: 0 };
+        let mut client = Self { ipc, timeout, last_call_id: 0 };
         Incoming(client.request(&registration(name))?.root()).client_id().ok_or(Error::Protocol)?;
         Ok(client)
     }
@@ -71,22 +60,24 @@ impl Client {
         self.request(&subscription(Sender::Monitor, kind)).map(drop)
     }
 
-    /// The next notification. It does not wait for one.
+    /// Returns a notification that has already arrived, without waiting. If there is none, the
+    /// error is [`Error::Communication`].
+    #[deprecated = "later:event=poll_notification"]
     pub fn event(&mut self) -> Result<Document, Error> {
         let event = self.ipc.event(Some(Duration::ZERO)).map_err(Error::Communication)?;
         Document::parse(&event.text).map_err(|_| Error::Protocol)
     }
 
-    /// Becomes readable when a notification arrives or the connection ends.
+    /// A descriptor that becomes readable when a notification arrives or the connection closes.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.ipc.fd()
     }
 
     fn call(&mut self, command: Command<'_>, timeout_s: i64) -> Result<Document, Error> {
-        self.calls = self.calls.checked_add(1).unwrap_or(1);
+        self.last_call_id = self.last_call_id.checked_add(1).unwrap_or(1);
         self.request(
             &Request { command, options: options::SYNC, timeout_s }
-                .to_xml(Sender::Monitor, self.calls),
+                .to_xml(Sender::Monitor, self.last_call_id),
         )
     }
 

@@ -1,68 +1,46 @@
-//! The client of tools: requests with their responses, and events.
+//! A blocking IPC client for any of Pacemaker's daemons: requests, their responses, and events.
 
-use std::fmt;
 use std::time::{Duration, Instant};
 
 use messaging::ipc::{Codec, Flags, IpcError, Parts, Text};
 use qb_ipc::BlockingClient;
 use sansio::edge::Frame;
 
-use crate::ipc::users::ClusterUser;
+use crate::ipc::users::{ClusterUser, ClusterUserError};
 
-/// How long a request may wait for room.
-const ROOM: Duration = Duration::from_secs(5);
-/// Between looks for room.
-const LOOK: Duration = Duration::from_millis(5);
+/// How long a request waits for space in the connection's buffer.
+const SEND_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long to sleep before trying a full buffer again.
+const SEND_RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Why a daemon could not be asked.
-#[derive(Debug)]
+/// Why IPC with a daemon failed.
+#[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The connection could not be made, or ended.
-    Connection(qb_ipc::Error),
-    /// A message could not be sent or read.
-    Message(IpcError),
-    /// There is no cluster user, or no group: nobody knows whom to trust.
-    Users(String),
+    /// The connection could not be established, was closed, or timed out.
+    #[error(transparent)]
+    Connection(#[from] qb_ipc::Error),
+    /// A message could not be encoded or decoded.
+    #[error(transparent)]
+    Message(#[from] IpcError),
+    /// The cluster user or group does not exist, so the server's credentials cannot be checked.
+    #[error(transparent)]
+    #[deprecated = "later:Users=NoClusterUser"]
+    Users(ClusterUserError),
 }
 
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Connection(why) => write!(f, "{why}"),
-            Self::Message(why) => write!(f, "{why}"),
-            Self::Users(why) => f.write_str(why),
-        }
-    }
-}
-
-impl std::error::Error for Error {}
-
-impl From<qb_ipc::Error> for Error {
-    fn from(why: qb_ipc::Error) -> Self {
-        Self::Connection(why)
-    }
-}
-
-impl From<IpcError> for Error {
-    fn from(why: IpcError) -> Self {
-        Self::Message(why)
-    }
-}
-
-/// A connection to one of Pacemaker's daemons, whose server must run as root or
-/// the cluster's user.
+/// A connection to one of Pacemaker's daemons, which must run as root or as the cluster user.
 pub struct Client {
     connection: BlockingClient,
     codec: Codec,
     parts: Parts,
-    number: i32,
+    last_request_id: i32,
 }
 
 impl Client {
     /// Connects to a service.
     ///
     /// # Errors
-    /// Nobody serves it, or nobody that may be trusted.
+    /// The service does not exist, refuses this user, or does not run as a trusted user.
     pub fn connect(service: &str) -> Result<Self, Error> {
         Self::connect_with_buffer(service, 0)
     }
@@ -78,56 +56,60 @@ impl Client {
         options.max_msg_size = options.max_msg_size.max(bytes);
         let connection = BlockingClient::connect_with(service, &options)?;
         let buffer = usize::try_from(connection.max_msg_size()).unwrap_or(usize::MAX);
-        let parts = Parts::expecting(crate::ipc::header());
-        Ok(Self { connection, codec: Codec { buffer }, parts, number: 0 })
+        let parts = Parts::expecting(crate::ipc::header_format());
+        Ok(Self { connection, codec: Codec { buffer }, parts, last_request_id: 0 })
     }
 
-    /// Sends a request that nobody answers; returns its number.
+    /// Sends a request without waiting for a response, and returns its ID.
     ///
     /// # Errors
-    /// It could not be sent.
+    /// The request could not be encoded or sent.
     pub fn send(&mut self, flags: Flags, text: &[u8]) -> Result<i32, Error> {
-        self.number = self.number.checked_add(1).unwrap_or(1);
-        let message = self.codec.request(self.number, flags, text)?;
+        self.last_request_id = self.last_request_id.checked_add(1).unwrap_or(1);
+        let message = self.codec.request(self.last_request_id, flags, text)?;
         for frame in self.parts.split(message, self.codec.buffer)? {
             self.send_frame(&frame)?;
         }
-        Ok(self.number)
+        Ok(self.last_request_id)
     }
 
     fn send_frame(&mut self, frame: &Frame) -> Result<(), Error> {
-        let end = Instant::now() + ROOM;
+        let deadline = Instant::now() + SEND_TIMEOUT;
         loop {
             match self.connection.send_request(frame.id, &frame.body) {
-                Err(qb_ipc::Error::Again) if Instant::now() < end => std::thread::sleep(LOOK),
+                Err(qb_ipc::Error::Again) if Instant::now() < deadline => {
+                    std::thread::sleep(SEND_RETRY_INTERVAL);
+                }
                 result => return result.map_err(Error::from),
             }
         }
     }
 
-    /// Sends a request and waits for its response; `None` waits for ever. One
-    /// that was given up on earlier is dropped when it comes.
+    /// Sends a request and waits for its response, without limit if `timeout` is `None`. Late
+    /// responses to earlier requests that timed out are dropped.
     ///
     /// # Errors
-    /// It could not be sent, or no answer came.
+    /// The request could not be sent, or no valid response arrived in time.
     pub fn request(&mut self, text: &[u8], timeout: Option<Duration>) -> Result<Text, Error> {
-        let number = self.send(Flags::CLIENT_RESPONSE, text)?;
-        let end = timeout.map(|timeout| Instant::now() + timeout);
+        let request_id = self.send(Flags::CLIENT_RESPONSE, text)?;
+        let deadline = timeout.map(|timeout| Instant::now() + timeout);
         loop {
-            let left = end.map(|end| end.saturating_duration_since(Instant::now()));
-            let frame = self.connection.recv_response(left)?;
+            let remaining =
+                deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+            let frame = self.connection.recv_response(remaining)?;
             let Some(message) = self.parts.join(frame)? else { continue };
-            let answer = Codec::take(message)?;
-            if answer.id >= number {
-                return Ok(answer);
+            let response = Codec::take(message)?;
+            if response.id >= request_id {
+                return Ok(response);
             }
         }
     }
 
-    /// The next event; `None` waits for ever.
+    /// Waits for the next event, without limit if `timeout` is `None`.
     ///
     /// # Errors
-    /// None came, or the connection ended.
+    /// No valid event arrived in time, or the connection was closed.
+    #[deprecated = "later:event=next_event"]
     pub fn event(&mut self, timeout: Option<Duration>) -> Result<Text, Error> {
         // After a timeout, the next call continues with the parts received so far.
         loop {
@@ -137,7 +119,7 @@ impl Client {
         }
     }
 
-    /// Becomes readable when an event or the end comes.
+    /// A descriptor that becomes readable when an event arrives or the connection closes.
     pub fn fd(&self) -> std::os::fd::BorrowedFd<'_> {
         self.connection.fd()
     }

@@ -1,37 +1,37 @@
 //! Finds out which IPC header the upstream daemons on this machine would expect [IPC-5].
 //!
-//! A client speaks first, and no request is valid in both headers. Systole's daemons accept both,
-//! so a client uses the header of the installed libcrmcommon.
+//! The client sends the first message, and no request is valid with both headers. Systole's daemons
+//! accept both, so a client uses the header of the installed libcrmcommon.
 
 use std::path::Path;
 use std::sync::OnceLock;
 
 use messaging::ipc::Header;
 
-/// The library of all releases of Pacemaker 3.0.
-const LIBRARY: &str = "libcrmcommon.so.68";
+/// The soname of libcrmcommon in all releases of Pacemaker 3.0.
+const SONAME: &str = "libcrmcommon.so.68";
 
 /// The header for connections that this process opens. `SYSTOLE_IPC_HEADER` overrides it.
-pub fn header() -> Header {
+pub fn header_format() -> Header {
     static HEADER: OnceLock<Header> = OnceLock::new();
     *HEADER.get_or_init(|| match std::env::var("SYSTOLE_IPC_HEADER").as_deref() {
         Ok("classic") => Header::Classic,
         Ok("multipart") => Header::Multipart,
-        _ => installed_file().map_or(Header::Classic, |file| header_of(&file)),
+        _ => installed_library().map_or(Header::Classic, |file| format_of_library(&file)),
     })
 }
 
-/// The name of the file that the library's link points to.
-fn installed_file() -> Option<String> {
+/// The name of the file that the soname's symbolic link points to.
+fn installed_library() -> Option<String> {
     let multiarch = format!("/usr/lib/{}-linux-gnu", std::env::consts::ARCH);
     let directories = ["/usr/local/lib", "/usr/lib64", &multiarch, "/usr/lib"];
-    let target = directories.iter().find_map(|it| Path::new(it).join(LIBRARY).read_link().ok())?;
+    let target = directories.iter().find_map(|it| Path::new(it).join(SONAME).read_link().ok())?;
     Some(target.file_name()?.to_string_lossy().into_owned())
 }
 
 /// The number after the soname is 0 in Pacemaker 3.0.0, and grows with each release.
-fn header_of(file: &str) -> Header {
-    if file.starts_with(&format!("{LIBRARY}.0.")) { Header::Classic } else { Header::Multipart }
+fn format_of_library(file: &str) -> Header {
+    if file.starts_with(&format!("{SONAME}.0.")) { Header::Classic } else { Header::Multipart }
 }
 
 #[cfg(test)]
@@ -40,8 +40,8 @@ mod tests {
 
     #[test]
     fn the_header_changed_in_pacemaker_3_0_1() {
-        assert_eq!(header_of("libcrmcommon.so.68.0.0"), Header::Classic);
-        assert_eq!(header_of("libcrmcommon.so.68.1.0"), Header::Multipart);
-        assert_eq!(header_of("libcrmcommon.so.68.2.1"), Header::Multipart);
+        assert_eq!(format_of_library("libcrmcommon.so.68.0.0"), Header::Classic);
+        assert_eq!(format_of_library("libcrmcommon.so.68.1.0"), Header::Multipart);
+        assert_eq!(format_of_library("libcrmcommon.so.68.2.1"), Header::Multipart);
     }
 }

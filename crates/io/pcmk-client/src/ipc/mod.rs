@@ -1,7 +1,7 @@
-//! Pacemaker's local sockets: how its daemons open them ([`service`]), who its
-//! users are ([`SystemUsers`]), and how its tools connect ([`Client`]).
+//! Pacemaker's local IPC: the settings with which a daemon offers a service ([`server_config`]),
+//! the user database ([`SystemUsers`]), and the client that tools use ([`Client`]).
 //!
-//! What travels on them is `crm_ipc`'s; how it travels is `qb_ipc`'s.
+//! [`messaging::ipc`] defines the messages, and [`qb_ipc`] is the transport.
 //!
 //! Sources: Pacemaker 2.1.5's daemons and tools as observed, and
 //! `lib/common/ipc_{client,server}.c`.
@@ -13,18 +13,19 @@ mod users;
 use qb_ipc::{Rule, ServerConfig, Transport};
 
 pub use client::{Client, Error};
-pub use header_format::header;
-pub use users::{CLUSTER_GROUP, CLUSTER_USER, ClusterUser, SystemUsers};
+pub use header_format::header_format;
+pub use users::{CLUSTER_GROUP, CLUSTER_USER, ClusterUser, ClusterUserError, SystemUsers};
 
-/// What may wait for one peer: the parts of the largest message, and a backlog behind them.
-const QUEUE_BYTES: usize = 144 << 20;
+/// The limit of the data queued for one peer. It allows for the parts of the largest message and a
+/// backlog behind them.
+const MAX_QUEUED_BYTES: usize = 144 << 20;
 
-/// The buffer of this process's connections, by `PCMK_ipc_buffer`.
+/// The codec for this process's connections, with the buffer size of `PCMK_ipc_buffer`.
 pub fn codec() -> messaging::ipc::Codec {
     messaging::ipc::Codec::from_setting(std::env::var("PCMK_ipc_buffer").ok().as_deref())
 }
 
-/// How messages travel, by `PCMK_ipc_type`: shared memory unless it says `socket`.
+/// The transport that `PCMK_ipc_type` selects: sockets for `socket`, and otherwise shared memory.
 fn transport() -> Transport {
     match std::env::var("PCMK_ipc_type").as_deref() {
         Ok("socket") => Transport::Socket,
@@ -32,22 +33,24 @@ fn transport() -> Transport {
     }
 }
 
-/// How a daemon connects to another: only to one that runs as root or the
-/// cluster's user.
+/// The options for connecting to a daemon. They accept only a server that runs as root or as the
+/// cluster user.
 pub fn connect_options(user: ClusterUser) -> qb_ipc::ConnectOptions {
     let buffer = u32::try_from(codec().buffer).unwrap_or(u32::MAX);
     let mut options = qb_ipc::ConnectOptions::new(buffer);
     options.expect = qb_ipc::Expectation::RootOr { uid: user.uid, gid: user.gid };
-    options.queue_bytes = QUEUE_BYTES;
+    options.queue_bytes = MAX_QUEUED_BYTES;
     options
 }
 
-/// A service of a daemon, and who may connect to it: user 0, the cluster's user
-/// and members of its group. `cib_shm` is in shared memory whatever the setting.
+/// The configuration of a daemon's IPC service, and its access rule, which admits root, the cluster
+/// user and the members of the cluster group. `cib_shm` uses shared memory regardless of
+/// `PCMK_ipc_type`.
 ///
 /// # Errors
-/// The cluster's user or group does not exist.
-pub fn service(name: &str) -> Result<(ServerConfig, Rule), String> {
+/// The cluster user or group does not exist.
+#[deprecated = "later:service=server_config"]
+pub fn service(name: &str) -> Result<(ServerConfig, Rule), ClusterUserError> {
     let user = ClusterUser::find()?;
     let mut config = ServerConfig::new(name);
     if name != "cib_shm" {
@@ -55,6 +58,6 @@ pub fn service(name: &str) -> Result<(ServerConfig, Rule), String> {
     }
     config.message_min = u32::try_from(codec().buffer).unwrap_or(u32::MAX);
     config.message_max = config.message_max.max(config.message_min);
-    config.limits.queue_bytes = QUEUE_BYTES;
+    config.limits.queue_bytes = MAX_QUEUED_BYTES;
     Ok((config, qb_ipc::pacemaker_rule(user.uid, user.gid)))
 }

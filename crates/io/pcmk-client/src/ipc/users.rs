@@ -1,4 +1,4 @@
-//! The cluster's user, and the names of users.
+//! Lookups in the system's user database: the cluster user, and the names and groups of clients.
 
 use std::collections::BTreeMap;
 use std::ffi::CString;
@@ -7,33 +7,37 @@ use std::time::{Duration, Instant};
 
 use nix::unistd::{Group, Uid, User, getgrouplist};
 
-/// As whom daemons run that need no privileges.
+/// The user of the daemons that need no privileges.
 pub const CLUSTER_USER: &str = "hacluster";
-/// Whose members may talk to the daemons.
+/// The group whose members may connect to the daemons.
 pub const CLUSTER_GROUP: &str = "haclient";
 
-/// The cluster's user and group by number.
+/// The IDs of [`CLUSTER_USER`] and [`CLUSTER_GROUP`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClusterUser {
-    /// Of [`CLUSTER_USER`].
     pub uid: u32,
-    /// Of [`CLUSTER_GROUP`].
     pub gid: u32,
 }
 
+/// The cluster user or group is missing from the user database, or could not be looked up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ClusterUserError {
+    #[error("cluster user '{CLUSTER_USER}' does not exist; create it with systemd-sysusers")]
+    NoUser,
+    #[error("cluster group '{CLUSTER_GROUP}' does not exist; create it with systemd-sysusers")]
+    NoGroup,
+}
+
 impl ClusterUser {
-    /// Looks them up.
+    /// Looks up both IDs.
     ///
     /// # Errors
-    /// One of them does not exist, with the remedy.
-    pub fn find() -> Result<Self, String> {
+    /// The user or the group does not exist.
+    pub fn find() -> Result<Self, ClusterUserError> {
         let user = User::from_name(CLUSTER_USER).ok().flatten();
         let group = Group::from_name(CLUSTER_GROUP).ok().flatten();
-        let missing = |what: &str, name: &str| {
-            format!("cluster {what} '{name}' does not exist; create it with systemd-sysusers")
-        };
-        let user = user.ok_or_else(|| missing("user", CLUSTER_USER))?;
-        let group = group.ok_or_else(|| missing("group", CLUSTER_GROUP))?;
+        let user = user.ok_or(ClusterUserError::NoUser)?;
+        let group = group.ok_or(ClusterUserError::NoGroup)?;
         Ok(Self { uid: user.uid.as_raw(), gid: group.gid.as_raw() })
     }
 }
@@ -47,15 +51,17 @@ impl ClusterUser {
 pub struct SystemUsers {
     find_name: fn(u32) -> Option<String>,
     find_groups: fn(&str) -> Vec<String>,
+    /// The cached names of root and the cluster user, by uid.
     privileged: Mutex<BTreeMap<u32, String>>,
+    /// The cached groups of each user, with the time of the lookup.
     groups: Mutex<BTreeMap<String, (Instant, Vec<String>)>>,
 }
 
 /// How long a user's groups are cached. This spares a burst of CIB changes one lookup per change
 /// and listener. A new connection of the user always causes a new lookup.
-const GROUPS_LAST: Duration = Duration::from_secs(1);
-/// Users whose groups are remembered.
-const MOST_REMEMBERED: usize = 1000;
+const GROUP_CACHE_TTL: Duration = Duration::from_secs(1);
+/// How many users' groups are cached. The cache is cleared when it is full.
+const MAX_CACHED_USERS: usize = 1000;
 
 impl Default for SystemUsers {
     fn default() -> Self {
@@ -84,17 +90,17 @@ impl messaging::ipc::Users for SystemUsers {
     }
 
     fn groups(&self, user: &str) -> Vec<String> {
-        let mut known = locked(&self.groups);
-        if let Some((since, groups)) = known.get(user)
-            && since.elapsed() < GROUPS_LAST
+        let mut cache = locked(&self.groups);
+        if let Some((cached_at, groups)) = cache.get(user)
+            && cached_at.elapsed() < GROUP_CACHE_TTL
         {
             return groups.clone();
         }
-        if known.len() >= MOST_REMEMBERED {
-            known.clear();
+        if cache.len() >= MAX_CACHED_USERS {
+            cache.clear();
         }
         let groups = (self.find_groups)(user);
-        known.insert(user.to_owned(), (Instant::now(), groups.clone()));
+        cache.insert(user.to_owned(), (Instant::now(), groups.clone()));
         groups
     }
 }
@@ -103,11 +109,12 @@ fn locked<T>(cache: &Mutex<T>) -> MutexGuard<'_, T> {
     cache.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The groups that list a user; none where the system does not know him.
+/// The groups that list a user as a member, which need not include the primary group. An unknown
+/// user has none.
 fn groups_of(user: &str) -> Vec<String> {
-    let Some(known) = User::from_name(user).ok().flatten() else { return Vec::new() };
+    let Some(account) = User::from_name(user).ok().flatten() else { return Vec::new() };
     let Ok(name) = CString::new(user) else { return Vec::new() };
-    let ids = getgrouplist(&name, known.gid).unwrap_or_default();
+    let ids = getgrouplist(&name, account.gid).unwrap_or_default();
     let groups = ids.into_iter().filter_map(|id| Group::from_gid(id).ok().flatten());
     let listed = groups.filter(|group| group.mem.iter().any(|member| member == user));
     listed.map(|group| group.name).collect()
@@ -141,7 +148,7 @@ mod tests {
         assert_eq!(users.name(0).as_deref(), Some("root"));
         assert_eq!(users.name(4_000_000_000), None);
         assert_eq!(users.groups("nobody at all"), [""; 0]);
-        // By his own group alone nobody is listed.
+        // A primary group does not count unless it lists the user as a member.
         assert!(!users.groups("daemon").contains(&"daemon".to_owned()));
     }
 }

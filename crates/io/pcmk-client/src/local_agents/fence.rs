@@ -1,5 +1,5 @@
-//! Fence agents: programs `fence_*`, and plugins of the Linux-HA kind where their
-//! tool is installed.
+//! Lists fence agents and gets their metadata. They are the programs `/usr/sbin/fence_*`, and the
+//! Linux-HA plugins if cluster-glue's `stonith` is installed.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -12,16 +12,16 @@ use sansio::edge::ChildEvent;
 
 use crate::local_agents::run::{Run, run};
 
-const FOLDER: &str = "/usr/sbin";
-/// The tool of cluster-glue that knows its plugins.
-const PLUGINS: &str = "/usr/sbin/stonith";
-/// How long either may take to say what there is.
+const AGENT_DIR: &str = "/usr/sbin";
+/// The tool of cluster-glue that lists and runs its plugins.
+const STONITH_TOOL: &str = "/usr/sbin/stonith";
+/// How long an agent or `stonith` may take to print metadata or the list of plugins.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Names of all fence agents: plugins first, as the reference has it.
-pub fn agents() -> Vec<String> {
+/// The names of all fence agents. The plugins come first, as in upstream's list.
+pub fn fence_agents() -> Vec<String> {
     let mut all = plugins();
-    let entries = fs::read_dir(FOLDER).into_iter().flatten().flatten();
+    let entries = fs::read_dir(AGENT_DIR).into_iter().flatten().flatten();
     let mut programs: Vec<String> = entries
         .filter(|entry| is_program(&entry.path()))
         .filter_map(|entry| entry.file_name().into_string().ok())
@@ -37,12 +37,17 @@ fn is_program(path: &Path) -> bool {
 }
 
 fn plugins() -> Vec<String> {
-    let list = said(PLUGINS, &["-L"], "", &[]);
-    String::from_utf8_lossy(&list).lines().map(|line| line.trim().to_owned()).collect()
+    let output = stdout_of(STONITH_TOOL, &["-L"], "", &[]);
+    String::from_utf8_lossy(&output).lines().map(|line| line.trim().to_owned()).collect()
 }
 
-/// What a program says on standard output; nothing where it fails.
-fn said(program: &str, args: &[&str], input: &str, environment: &[(String, String)]) -> Vec<u8> {
+/// Runs a program and returns its standard output, which is empty if the program fails.
+fn stdout_of(
+    program: &str,
+    args: &[&str],
+    input: &str,
+    environment: &[(String, String)],
+) -> Vec<u8> {
     let mut env = environment.to_vec();
     if env.is_empty() {
         env.push(("PATH".to_owned(), "/usr/sbin:/usr/bin:/sbin:/bin".to_owned()));
@@ -50,25 +55,25 @@ fn said(program: &str, args: &[&str], input: &str, environment: &[(String, Strin
     let args = args.iter().map(|arg| (*arg).to_owned()).collect();
     let (program, input) = (program.to_owned(), input.to_owned());
     match run(&Run { program, args, env, input, timeout: TIMEOUT }) {
-        ChildEvent::Exited { code: 0, said } => said.stdout,
+        ChildEvent::Exited { code: 0, said: output } => output.stdout,
         _ => Vec::new(),
     }
 }
 
-/// What a fence agent says of itself, with what the cluster adds: start and stop,
-/// which are the fencer's, and no port or plug that must be given, as the cluster
-/// fills it in.
+/// The metadata of a fence agent, adapted as upstream does it: the actions `start` and `stop` are
+/// added, which the fencer implements, and the parameters that the fencer fills in are not
+/// required.
 pub(crate) fn metadata(agent: &str, environment: &[(String, String)]) -> Option<String> {
     if linux_ha::is_plugin(agent) {
         return plugin_metadata(agent, environment);
     }
-    if !is_program(&Path::new(FOLDER).join(agent)) {
+    if !is_program(&Path::new(AGENT_DIR).join(agent)) {
         return None;
     }
-    let text = said(&format!("{FOLDER}/{agent}"), &[], "action=metadata\n", environment);
+    let text = stdout_of(&format!("{AGENT_DIR}/{agent}"), &[], "action=metadata\n", environment);
     let document = recover(&text).ok()?.document;
     let root = document.root();
-    (root.is("resource-agent") || root.child("actions").is_some()).then(|| adapted(root))
+    (root.is("resource-agent") || root.child("actions").is_some()).then(|| adapt_metadata(root))
 }
 
 /// The metadata of an installed Linux-HA plugin.
@@ -77,49 +82,58 @@ fn plugin_metadata(plugin: &str, environment: &[(String, String)]) -> Option<Str
     if !plugins().iter().any(|installed| installed == plugin) {
         return None;
     }
-    let text = said(PLUGINS, &["-t", plugin, "-m"], "", environment);
+    let text = stdout_of(STONITH_TOOL, &["-t", plugin, "-m"], "", environment);
     let document = recover(&text).ok()?.document;
     let mut text = "<?xml version=\"1.0\"?>\n".to_owned();
-    element(document.root(), false, &[], 0, &mut text);
+    write_element(document.root(), false, &[], 0, &mut text);
     Some(text)
 }
 
-fn adapted(root: NodeRef<'_>) -> String {
-    let has = |name: &str| {
+/// The XML of a `fence_*` program's metadata, with the adaptations that [`metadata`] describes.
+fn adapt_metadata(root: NodeRef<'_>) -> String {
+    let has_action = |name: &str| {
         let lists = root.elements().filter(|list| list.is("actions"));
         let mut actions = lists.flat_map(|list| list.elements().collect::<Vec<_>>());
         actions.any(|action| action.attr("name") == Some(name))
     };
-    let added: &[&str] = if has("stop") { &[] } else { &["stop", "start"] };
+    let added_actions: &[&str] = if has_action("stop") { &[] } else { &["stop", "start"] };
     let mut text = String::new();
-    element(root, true, added, 0, &mut text);
+    write_element(root, true, added_actions, 0, &mut text);
     text
 }
 
-/// An element in the reference's layout: two blanks a level, but an element with
-/// text in one line.
-fn element(node: NodeRef<'_>, is_agent: bool, added: &[&str], depth: usize, text: &mut String) {
+/// Appends an element in upstream's layout: two spaces of indentation per level, and an element
+/// with text on one line.
+///
+/// `is_agent` is false for a Linux-HA plugin. `added_actions` are appended to `<actions>`.
+fn write_element(
+    node: NodeRef<'_>,
+    is_agent: bool,
+    added_actions: &[&str],
+    depth: usize,
+    text: &mut String,
+) {
     let (indent, name) = ("  ".repeat(depth), node.name());
     let attributes = attributes(node, is_agent);
     let is_actions = name == "actions" && depth == 1;
     let children: Vec<NodeRef<'_>> = node.elements().collect();
-    let inner = node.text();
-    let gets_more = is_actions && !added.is_empty();
-    if children.is_empty() && !gets_more {
-        let end = if inner.trim().is_empty() {
+    let content = node.text();
+    let has_additions = is_actions && !added_actions.is_empty();
+    if children.is_empty() && !has_additions {
+        let end = if content.trim().is_empty() {
             "/>".to_owned()
         } else {
-            format!(">{}</{name}>", ha_xml::Escape::DoubleQuoted.apply(&inner))
+            format!(">{}</{name}>", ha_xml::Escape::DoubleQuoted.apply(&content))
         };
         text.push_str(&format!("{indent}<{name}{attributes}{end}\n"));
         return;
     }
     text.push_str(&format!("{indent}<{name}{attributes}>\n"));
     for child in children {
-        element(child, is_agent, added, depth + 1, text);
+        write_element(child, is_agent, added_actions, depth + 1, text);
     }
     if is_actions {
-        for action in added {
+        for action in added_actions {
             text.push_str(&format!("{indent}  <action name=\"{action}\" timeout=\"20s\"/>\n"));
         }
     }
@@ -130,13 +144,17 @@ fn element(node: NodeRef<'_>, is_agent: bool, added: &[&str], depth: usize, text
 /// so those parameters are not required. A plugin's `port` is an ordinary parameter.
 fn attributes(node: NodeRef<'_>, is_agent: bool) -> String {
     let is_filled_in = matches!(node.attr("name"), Some("action" | "plug" | "port"));
-    let is_free = is_agent && node.is("parameter") && is_filled_in;
+    let is_optional = is_agent && node.is("parameter") && is_filled_in;
     let value = |name: &str, value: &str| {
-        ha_xml::Escape::DoubleQuoted.apply(if is_free && name == "required" { "0" } else { value })
+        ha_xml::Escape::DoubleQuoted.apply(if is_optional && name == "required" {
+            "0"
+        } else {
+            value
+        })
     };
-    let given = node.attrs().map(|a| format!(" {}=\"{}\"", a.name, value(a.name, a.value)));
-    let mut text: String = given.collect();
-    if is_free && node.attr("required").is_none() {
+    let formatted = node.attrs().map(|a| format!(" {}=\"{}\"", a.name, value(a.name, a.value)));
+    let mut text: String = formatted.collect();
+    if is_optional && node.attr("required").is_none() {
         text.push_str(" required=\"0\"");
     }
     text
@@ -158,7 +176,7 @@ mod tests {
             </parameter>\n    <parameter name=\"ip\" required=\"1\"/>\n    <parameter name=\"port\" required=\"0\"/>\n  </parameters>\n  <actions>\n    \
             <action name=\"on\"/>\n    <action name=\"stop\" timeout=\"20s\"/>\n    \
             <action name=\"start\" timeout=\"20s\"/>\n  </actions>\n</resource-agent>\n";
-        assert_eq!(adapted(doc.root()), lines);
+        assert_eq!(adapt_metadata(doc.root()), lines);
     }
 
     #[test]

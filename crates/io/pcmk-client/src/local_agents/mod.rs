@@ -1,16 +1,15 @@
-//! Agents that are installed on this machine, for tools: what there is, what they
-//! say of themselves, and one action of one of them, waited for.
+//! Lists the agents that are installed on this machine, gets their metadata, and runs their actions
+//! synchronously.
 //!
-//! In a cluster agents are the executor's; this is for questions that need none,
-//! and for administrators who go around it. Where agents are and what they find
-//! in their environment is said by the crate `executor`, so that both agree.
+//! In a cluster, the executor runs the agents. This module is for tools that work without a
+//! cluster, or that bypass it, as `crm_resource --force-start` does. [`agents::standard`] defines
+//! the paths and the environment of agents, so that tools and the executor agree.
 //!
-//! systemd's units are asked of systemd and not read from folders, which do not
-//! say what is masked, generated or loaded: whoever can ask it hands in
-//! [`Units`].
+//! Unit files do not show which systemd units are masked, generated or loaded. The caller therefore
+//! supplies a [`UnitSource`] that queries systemd.
 //!
-//! Source: `lib/services` and `lib/lrmd` of Pacemaker 2.1.5, and what Debian's
-//! `crm_resource` shows.
+//! Sources: `lib/services` and `lib/lrmd` of Pacemaker 2.1.5, and the output of Debian's
+//! `crm_resource`.
 
 mod fence;
 mod run;
@@ -25,33 +24,31 @@ use agents::standard::{Agent, Places, Standard};
 use pcmk_types::ocf;
 use sansio::edge::ChildEvent;
 
-pub use fence::agents as fence_agents;
+pub use fence::fence_agents;
 pub use run::{Run, run};
 
-/// The root of all that belongs to OCF.
 const OCF_ROOT: &str = "/usr/lib/ocf";
-/// Where init scripts are.
-const SCRIPTS: &str = "/etc/init.d";
-/// Secrets of this node.
-const SECRETS: &str = "/var/lib/pacemaker/lrm/secrets";
-/// How long an agent may take to describe itself.
+const INIT_SCRIPT_DIR: &str = "/etc/init.d";
+/// Where this node stores the values of secret resource parameters.
+const SECRETS_DIR: &str = "/var/lib/pacemaker/lrm/secrets";
+/// How long an OCF agent's `meta-data` action may take.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The service manager's units, by whoever can ask it.
+/// Provides the systemd units of this machine.
+#[deprecated = "later:Units=UnitSource"]
 pub trait Units {
-    /// The names of all units that may be resources, without `.service`.
+    /// The names of all units that can be resources, without `.service`.
     fn list(&self) -> Vec<String>;
 
-    /// Whether there is one of a name.
     fn exists(&self, name: &str) -> bool {
         self.list().iter().any(|known| known == name)
     }
 
-    /// What is known of a unit, as an agent would describe itself.
+    /// Resource agent metadata that describes a unit.
     fn metadata(&self, name: &str) -> Option<String>;
 }
 
-/// For a machine whose service manager cannot be asked.
+/// A [`UnitSource`] without units, for callers that cannot or need not query systemd.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoUnits;
 
@@ -65,25 +62,27 @@ impl Units for NoUnits {
     }
 }
 
-/// The agents of a machine.
+/// The agents that are installed on this machine.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:Installed=InstalledAgents"]
 pub struct Installed<'a, U> {
-    /// The service manager's units.
     pub units: &'a U,
 }
 
-/// Where the executor looks for agents, with this environment for them.
+/// The executor's default paths for agents and secrets. `environment` is what agents inherit.
+#[deprecated = "later:places=default_agent_paths"]
 pub fn places(environment: Vec<(String, String)>) -> Places {
     Places {
         ocf_path: format!("{OCF_ROOT}/resource.d"),
         ocf_root: OCF_ROOT.to_owned(),
-        secrets: SECRETS.to_owned(),
+        secrets: SECRETS_DIR.to_owned(),
         environment,
     }
 }
 
 impl<U: Units> Installed<'_, U> {
-    /// Standards of which there may be agents: those without a condition first.
+    /// The available standards. `systemd` and `stonith` are listed last, and only if they have
+    /// agents.
     pub fn standards(&self) -> Vec<&'static str> {
         let mut all = vec!["ocf", "lsb", "service"];
         if !self.units.list().is_empty() {
@@ -95,10 +94,9 @@ impl<U: Units> Installed<'_, U> {
         all
     }
 
-    /// Providers of OCF agents; of those that have a certain one, its name in any
-    /// case of letters.
+    /// The OCF providers. With `having`, only those that have an agent of that name, ignoring case.
     pub fn providers(&self, having: Option<&str>) -> Vec<String> {
-        let mut all = names(&folder(&[]), |meta| !meta.is_file());
+        let mut all = entry_names(&ocf_path(&[]), |meta| !meta.is_file());
         all.retain(|provider| {
             having.is_none_or(|agent| {
                 self.ocf_agents(provider).iter().any(|known| known.eq_ignore_ascii_case(agent))
@@ -107,52 +105,48 @@ impl<U: Units> Installed<'_, U> {
         all
     }
 
-    /// Agents of a standard, of OCF also those of one provider alone. Empty where
-    /// there is no such standard.
+    /// The agents of a standard, or none if the standard is unknown. `provider` restricts the OCF
+    /// agents to those of one provider.
     pub fn agents(&self, standard: &str, provider: Option<&str>) -> Vec<String> {
         match Standard::from_name(standard) {
             Some(Standard::Ocf) => match provider {
                 Some(provider) => self.ocf_agents(provider),
                 None => self.providers(None).iter().flat_map(|one| self.ocf_agents(one)).collect(),
             },
-            Some(Standard::Lsb) => scripts(),
+            Some(Standard::Lsb) => init_scripts(),
             Some(Standard::Systemd) => self.units.list(),
-            Some(Standard::Service) => [scripts(), self.units.list()].concat(),
+            Some(Standard::Service) => [init_scripts(), self.units.list()].concat(),
             Some(Standard::Stonith) => fence_agents(),
             None => Vec::new(),
         }
     }
 
     fn ocf_agents(&self, provider: &str) -> Vec<String> {
-        let is_agent = |meta: &fs::Metadata| {
-            !meta.is_dir() && (!meta.is_file() || meta.permissions().mode() & 0o111 != 0)
-        };
-        names(&folder(&[provider]), is_agent)
+        entry_names(&ocf_path(&[provider]), is_agent_file)
     }
 
-    /// Whether there is an agent, by the standard's own name; only OCF agents have
-    /// a provider, and they must.
+    /// Whether an agent is installed. `standard` must be in lower case. An OCF agent needs a
+    /// provider, and no other agent may have one.
     pub fn exists(&self, standard: &str, provider: Option<&str>, agent: &str) -> bool {
         match (standard, provider) {
-            ("ocf", Some(provider)) => folder(&[provider, agent]).exists(),
-            ("lsb", None) => script(agent).exists(),
+            ("ocf", Some(provider)) => ocf_path(&[provider, agent]).exists(),
+            ("lsb", None) => init_script(agent).exists(),
             ("systemd", None) => self.units.exists(agent),
-            ("service", None) => script(agent).exists() || self.units.exists(agent),
+            ("service", None) => init_script(agent).exists() || self.units.exists(agent),
             ("stonith", None) => fence_agents().iter().any(|known| known == agent),
             _ => false,
         }
     }
 
-    /// The standard that `service` stands for.
+    /// The standard that `service` resolves to for an agent. An init script takes precedence over a
+    /// unit.
     pub fn service_standard(&self, agent: &str) -> Standard {
-        let is_unit = !script(agent).exists() && self.units.exists(agent);
+        let is_unit = !init_script(agent).exists() && self.units.exists(agent);
         if is_unit { Standard::Systemd } else { Standard::Lsb }
     }
 
-    /// What an agent says of itself, as it prints it. `environment` is what it
-    /// finds beside what OCF has for it.
-    ///
-    /// None: there is no such agent, or it says nothing.
+    /// The metadata XML of an agent, or `None` if there is no such agent or it prints no metadata.
+    /// The agent gets `environment` in addition to the variables that OCF defines.
     pub fn metadata(
         &self,
         standard: &str,
@@ -167,7 +161,7 @@ impl<U: Units> Installed<'_, U> {
         match standard {
             Standard::Ocf => ocf_metadata(provider?, agent, environment),
             Standard::Lsb => {
-                let text = fs::read(script(agent)).ok()?;
+                let text = fs::read(init_script(agent)).ok()?;
                 Some(lsb::metadata(agent, &String::from_utf8_lossy(&text)))
             }
             Standard::Systemd => self.units.metadata(agent),
@@ -179,43 +173,47 @@ impl<U: Units> Installed<'_, U> {
 
 fn ocf_metadata(provider: &str, name: &str, environment: &[(String, String)]) -> Option<String> {
     let agent = Agent { standard: Standard::Ocf, provider, name };
-    let places = places(environment.to_vec());
-    let program = agent.programs(&places).into_iter().find(|path| Path::new(path).exists())?;
-    // Agents show the defaults of a resource that has their own name.
-    let (env, _) = agent.environment(&places, name, &[]);
+    let paths = places(environment.to_vec());
+    let program = agent.programs(&paths).into_iter().find(|path| Path::new(path).exists())?;
+    // Some agents derive defaults from the resource's ID, so the agent's name is passed as that ID.
+    let (env, _) = agent.environment(&paths, name, &[]);
     let (args, input) = (vec!["meta-data".to_owned()], String::new());
-    let asked = Run { program, args, env, input, timeout: METADATA_TIMEOUT };
-    match run(&asked) {
-        ChildEvent::Exited { code: ocf::OK, said } if !said.stdout.is_empty() => {
-            Some(String::from_utf8_lossy(&said.stdout).into_owned())
+    let invocation = Run { program, args, env, input, timeout: METADATA_TIMEOUT };
+    match run(&invocation) {
+        ChildEvent::Exited { code: ocf::OK, said: output } if !output.stdout.is_empty() => {
+            Some(String::from_utf8_lossy(&output.stdout).into_owned())
         }
         _ => None,
     }
 }
 
-/// A path below the folder of OCF agents.
-fn folder(parts: &[&str]) -> PathBuf {
+/// A path below the directory of OCF providers.
+fn ocf_path(parts: &[&str]) -> PathBuf {
     let mut path = PathBuf::from(format!("{OCF_ROOT}/resource.d"));
     path.extend(parts);
     path
 }
 
-fn script(name: &str) -> PathBuf {
-    Path::new(SCRIPTS).join(name)
+fn init_script(name: &str) -> PathBuf {
+    Path::new(INIT_SCRIPT_DIR).join(name)
 }
 
-fn scripts() -> Vec<String> {
-    let is_script = |meta: &fs::Metadata| {
-        !meta.is_dir() && (!meta.is_file() || meta.permissions().mode() & 0o111 != 0)
-    };
-    names(Path::new(SCRIPTS), is_script)
+fn init_scripts() -> Vec<String> {
+    entry_names(Path::new(INIT_SCRIPT_DIR), is_agent_file)
 }
 
-/// What is in a folder and not hidden, sorted.
-fn names(folder: &Path, wanted: impl Fn(&fs::Metadata) -> bool) -> Vec<String> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+/// Whether a file is listed as an agent: anything but a directory or a regular file that is not
+/// executable.
+fn is_agent_file(meta: &fs::Metadata) -> bool {
+    !meta.is_dir() && (!meta.is_file() || meta.permissions().mode() & 0o111 != 0)
+}
+
+/// The sorted names of the entries in a directory that are not hidden and pass a test. Symbolic
+/// links are followed.
+fn entry_names(directory: &Path, is_wanted: impl Fn(&fs::Metadata) -> bool) -> Vec<String> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let mut found: Vec<String> = entries
-        .filter(|entry| fs::metadata(entry.path()).is_ok_and(|meta| wanted(&meta)))
+        .filter(|entry| fs::metadata(entry.path()).is_ok_and(|meta| is_wanted(&meta)))
         .filter_map(|entry| entry.file_name().into_string().ok())
         .filter(|name| !name.starts_with('.'))
         .collect();
@@ -227,10 +225,10 @@ fn names(folder: &Path, wanted: impl Fn(&fs::Metadata) -> bool) -> Vec<String> {
 mod tests {
     use super::*;
 
-    /// Units of a machine that has some.
-    struct Some2;
+    /// A machine with two units.
+    struct TwoUnits;
 
-    impl Units for Some2 {
+    impl Units for TwoUnits {
         fn list(&self) -> Vec<String> {
             vec!["cron".to_owned(), "ssh".to_owned()]
         }
@@ -242,7 +240,7 @@ mod tests {
 
     #[test]
     fn units_come_from_whoever_can_ask() {
-        let with = Installed { units: &Some2 };
+        let with = Installed { units: &TwoUnits };
         assert!(with.standards().contains(&"systemd"));
         assert_eq!(with.agents("systemd", None), ["cron", "ssh"]);
         assert!(with.exists("systemd", None, "ssh") && with.exists("service", None, "ssh"));

@@ -1,5 +1,4 @@
-//! One program, started, waited for, and killed with all that it started when its
-//! time is up.
+//! Runs a program and waits for it. On a timeout, its whole process group is killed.
 
 use std::io::{self, ErrorKind, PipeReader, Read, Write};
 use std::os::fd::AsFd;
@@ -14,145 +13,166 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use sansio::edge::{ChildEvent, Said};
 
-/// What is kept of each output.
-const OUTPUT_MAX: usize = 10 << 20;
+/// How much of standard output and of standard error is kept.
+const MAX_OUTPUT_BYTES: usize = 10 << 20;
 const EINVAL: i32 = 22;
 const ENOEXEC: i32 = 8;
 const SHELL: &str = "/bin/sh";
 
-/// What is to be run.
+/// A program to run, with its arguments, environment and input.
 #[derive(Clone, Debug)]
+#[deprecated = "later:Run=ProgramInvocation"]
 pub struct Run {
-    /// Path of the program.
+    /// The path of the program.
     pub program: String,
-    /// Arguments after its name.
+    /// The arguments, without the program's name.
     pub args: Vec<String>,
-    /// The whole environment.
+    /// The complete environment. Nothing is inherited from this process.
     pub env: Vec<(String, String)>,
-    /// What it reads; at most what a pipe holds, 64 KiB.
+    /// The standard input. It is cut off at 64 KiB, the capacity of a pipe.
     pub input: String,
-    /// When it is killed.
+    /// How long the program may run before it is killed.
     pub timeout: Duration,
 }
 
-/// Runs a program in a process group of its own and waits for its end; what it
-/// started and left running goes on. Its output is what was written until then.
-pub fn run(asked: &Run) -> ChildEvent {
-    match supervise(asked) {
+/// Runs a program in its own process group, and waits for it to exit.
+///
+/// Processes that it leaves behind, such as a service that an agent has started, keep running. The
+/// result has the output that was written until the program exited.
+pub fn run(invocation: &Run) -> ChildEvent {
+    match spawn_and_wait(invocation) {
         Ok(event) => event,
-        // A script without a first line is the shell's, as `execvp` has it.
-        Err(error) if error.raw_os_error() == Some(ENOEXEC) && asked.program != SHELL => {
-            let mut args = vec![asked.program.clone()];
-            args.extend_from_slice(&asked.args);
-            run(&Run { program: SHELL.to_owned(), args, ..asked.clone() })
+        // Like `execvp`, pass a script without a `#!` line to the shell.
+        Err(error) if error.raw_os_error() == Some(ENOEXEC) && invocation.program != SHELL => {
+            let mut args = vec![invocation.program.clone()];
+            args.extend_from_slice(&invocation.args);
+            run(&Run { program: SHELL.to_owned(), args, ..invocation.clone() })
         }
         Err(error) => ChildEvent::SpawnFailed {
             errno: error.raw_os_error().unwrap_or(EINVAL),
-            found: Path::new(&asked.program).exists(),
+            found: Path::new(&invocation.program).exists(),
         },
     }
 }
 
-fn supervise(asked: &Run) -> io::Result<ChildEvent> {
+fn spawn_and_wait(invocation: &Run) -> io::Result<ChildEvent> {
     let (out, out_writer) = io::pipe()?;
     let (err, err_writer) = io::pipe()?;
-    // Nobody writes to this one: it ends when the thread that waits has ended.
-    let (end, end_writer) = io::pipe()?;
-    let input = if asked.input.is_empty() { Stdio::null() } else { pipe_with(&asked.input)? };
-    let mut command = Command::new(&asked.program);
-    command.args(&asked.args).env_clear().envs(asked.env.iter().map(|(name, value)| (name, value)));
+    // Nothing is written to this pipe. The waiting thread closes it when the child has exited, so
+    // that `poll` can wait for the exit and the output together.
+    let (exit_pipe, exit_writer) = io::pipe()?;
+    let input =
+        if invocation.input.is_empty() { Stdio::null() } else { input_pipe(&invocation.input)? };
+    let mut command = Command::new(&invocation.program);
+    command
+        .args(&invocation.args)
+        .env_clear()
+        .envs(invocation.env.iter().map(|(name, value)| (name, value)));
     command.stdin(input).stdout(out_writer).stderr(err_writer).process_group(0);
     let mut child = command.spawn()?;
-    drop(command); // Holds the other ends of the pipes.
+    drop(command); // This closes the write ends of the output pipes in this process.
     let pid = child.id();
     let waiter = std::thread::spawn(move || {
         let status = child.wait();
-        drop(end_writer);
+        drop(exit_writer);
         status
     });
-    let mut outputs = [Output::new(out)?, Output::new(err)?];
-    let in_time = watch(&mut outputs, &end, Instant::now().checked_add(asked.timeout))?;
-    if !in_time {
+    let mut outputs = [OutputPipe::new(out)?, OutputPipe::new(err)?];
+    let exited_in_time =
+        read_until_exit(&mut outputs, &exit_pipe, Instant::now().checked_add(invocation.timeout))?;
+    if !exited_in_time {
         let group = Pid::from_raw(i32::try_from(pid).unwrap_or(i32::MAX));
         let _ = killpg(group, Signal::SIGKILL);
     }
     let status = waiter.join().map_err(|_| io::Error::from(ErrorKind::Other))??;
-    outputs.iter_mut().for_each(Output::read);
+    outputs.iter_mut().for_each(OutputPipe::read_available);
     let [stdout, stderr] = outputs.map(|output| output.bytes);
-    let said = Said { pid, stdout, stderr };
-    Ok(if in_time { ended(status, said) } else { ChildEvent::TimedOut { said } })
+    let output = Said { pid, stdout, stderr };
+    Ok(if exited_in_time {
+        exit_event(status, output)
+    } else {
+        ChildEvent::TimedOut { said: output }
+    })
 }
 
-/// A pipe with this in it, and nothing behind.
-fn pipe_with(text: &str) -> io::Result<Stdio> {
+/// A pipe that yields `text` and then the end of file. The text is limited to the pipe's capacity,
+/// because it is written before the reader starts.
+fn input_pipe(text: &str) -> io::Result<Stdio> {
     let (reader, mut writer) = io::pipe()?;
-    let held = text.len().min(65_536);
-    writer.write_all(&text.as_bytes()[..held])?;
+    let len = text.len().min(65_536);
+    writer.write_all(&text.as_bytes()[..len])?;
     Ok(reader.into())
 }
 
-fn ended(status: ExitStatus, said: Said) -> ChildEvent {
+fn exit_event(status: ExitStatus, output: Said) -> ChildEvent {
     match (status.code(), status.signal()) {
-        (Some(code), _) => ChildEvent::Exited { code, said },
-        (None, signal) => ChildEvent::Signalled { signal: signal.unwrap_or_default(), said },
+        (Some(code), _) => ChildEvent::Exited { code, said: output },
+        (None, signal) => {
+            ChildEvent::Signalled { signal: signal.unwrap_or_default(), said: output }
+        }
     }
 }
 
-/// Reads outputs until the end; false: the time came first. None: it never comes.
-fn watch(outputs: &mut [Output; 2], end: &PipeReader, at: Option<Instant>) -> io::Result<bool> {
+/// Reads the outputs until the child has exited. Returns false if the deadline passes first.
+fn read_until_exit(
+    outputs: &mut [OutputPipe; 2],
+    exit_pipe: &PipeReader,
+    deadline: Option<Instant>,
+) -> io::Result<bool> {
     loop {
-        let left = at.map(|at| at.saturating_duration_since(Instant::now()));
-        if left == Some(Duration::ZERO) {
+        let remaining = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+        if remaining == Some(Duration::ZERO) {
             return Ok(false);
         }
-        let mut fds = vec![PollFd::new(end.as_fd(), PollFlags::POLLIN)];
-        let open = outputs.iter().filter(|output| !output.is_over);
+        let mut fds = vec![PollFd::new(exit_pipe.as_fd(), PollFlags::POLLIN)];
+        let open = outputs.iter().filter(|output| !output.is_closed);
         fds.extend(open.map(|output| PollFd::new(output.pipe.as_fd(), PollFlags::POLLIN)));
-        // A second at most: a longer time need not fit into what poll takes.
-        let step = left.unwrap_or(Duration::MAX).min(Duration::from_secs(1));
+        // Wait for at most a second at a time, because a longer timeout may not fit `poll`'s
+        // argument.
+        let step = remaining.unwrap_or(Duration::MAX).min(Duration::from_secs(1));
         let step = PollTimeout::try_from(step.as_millis() + 1).unwrap_or(PollTimeout::ZERO);
         match poll(&mut fds, step) {
             Ok(_) | Err(nix::errno::Errno::EINTR) => {}
             Err(errno) => return Err(errno.into()),
         }
-        let has_ended = fds[0].revents().is_some_and(|events| !events.is_empty());
-        outputs.iter_mut().for_each(Output::read);
-        if has_ended {
+        let has_exited = fds[0].revents().is_some_and(|events| !events.is_empty());
+        outputs.iter_mut().for_each(OutputPipe::read_available);
+        if has_exited {
             return Ok(true);
         }
     }
 }
 
-/// One output, read without waiting.
-struct Output {
+/// The child's standard output or standard error, which is read without blocking.
+struct OutputPipe {
     pipe: PipeReader,
     bytes: Vec<u8>,
-    is_over: bool,
+    is_closed: bool,
 }
 
-impl Output {
+impl OutputPipe {
     fn new(pipe: PipeReader) -> io::Result<Self> {
         fcntl(pipe.as_fd(), FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
-        Ok(Self { pipe, bytes: Vec::new(), is_over: false })
+        Ok(Self { pipe, bytes: Vec::new(), is_closed: false })
     }
 
-    /// Takes what is there; what is too much is read and dropped.
-    fn read(&mut self) {
+    /// Reads what is available. Data beyond the limit is read and discarded.
+    fn read_available(&mut self) {
         let mut buffer = [0; 65_536];
-        // Somebody who goes on writing does not keep the others waiting.
+        // Cap the reads so that a busy pipe cannot starve the other pipe and the timeout.
         for _ in 0..256 {
-            if self.is_over {
+            if self.is_closed {
                 return;
             }
             match self.pipe.read(&mut buffer) {
-                Ok(0) => self.is_over = true,
+                Ok(0) => self.is_closed = true,
                 Ok(count) => {
-                    let room = OUTPUT_MAX.saturating_sub(self.bytes.len());
+                    let room = MAX_OUTPUT_BYTES.saturating_sub(self.bytes.len());
                     self.bytes.extend_from_slice(&buffer[..count.min(room)]);
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
-                Err(_) => self.is_over = true,
+                Err(_) => self.is_closed = true,
             }
         }
     }
@@ -177,23 +197,23 @@ mod tests {
     #[test]
     fn both_outputs_and_the_status() {
         let event = shell("cat; echo $A; echo err >&2; exit 7", LONG);
-        let ChildEvent::Exited { code, said } = event else { panic!("{event:?}") };
-        assert_eq!((code, &*said.stdout, &*said.stderr), (7, &b"in\nb\n"[..], &b"err\n"[..]));
+        let ChildEvent::Exited { code, said: output } = event else { panic!("{event:?}") };
+        assert_eq!((code, &*output.stdout, &*output.stderr), (7, &b"in\nb\n"[..], &b"err\n"[..]));
         let event = shell("kill -9 $$", LONG);
         assert!(matches!(event, ChildEvent::Signalled { signal: 9, .. }), "{event:?}");
     }
 
     #[test]
     fn what_takes_too_long_is_killed_with_its_children() {
-        let begun = Instant::now();
+        let began = Instant::now();
         let event =
             shell("echo early; trap '' TERM; sleep 300 & sleep 300", Duration::from_secs(3));
-        let ChildEvent::TimedOut { said } = event else { panic!("{event:?}") };
-        assert_eq!(said.stdout, b"early\n");
-        assert!(begun.elapsed() < LONG);
-        let group = Pid::from_raw(i32::try_from(said.pid).expect("small"));
-        let end = Instant::now() + LONG;
-        while killpg(group, None).is_ok() && Instant::now() < end {
+        let ChildEvent::TimedOut { said: output } = event else { panic!("{event:?}") };
+        assert_eq!(output.stdout, b"early\n");
+        assert!(began.elapsed() < LONG);
+        let group = Pid::from_raw(i32::try_from(output.pid).expect("small"));
+        let deadline = Instant::now() + LONG;
+        while killpg(group, None).is_ok() && Instant::now() < deadline {
             std::thread::sleep(Duration::from_millis(5));
         }
         assert!(killpg(group, None).is_err(), "something of it goes on");
@@ -201,19 +221,19 @@ mod tests {
 
     #[test]
     fn a_service_that_holds_the_outputs_is_not_waited_for() {
-        let begun = Instant::now();
+        let began = Instant::now();
         let event = shell("sleep 20 & echo $!", LONG);
-        let ChildEvent::Exited { code: 0, said } = event else { panic!("{event:?}") };
-        assert!(begun.elapsed() < Duration::from_secs(15));
-        let pid: i32 = String::from_utf8_lossy(&said.stdout).trim().parse().expect("a number");
+        let ChildEvent::Exited { code: 0, said: output } = event else { panic!("{event:?}") };
+        assert!(began.elapsed() < Duration::from_secs(15));
+        let pid: i32 = String::from_utf8_lossy(&output.stdout).trim().parse().expect("a number");
         nix::sys::signal::kill(Pid::from_raw(pid), Signal::SIGKILL).expect("it goes on");
     }
 
     #[test]
     fn much_output_is_taken_and_cut() {
         let event = shell("head -c 12000000 /dev/zero; head -c 300000 /dev/zero >&2", LONG);
-        let ChildEvent::Exited { code: 0, said } = event else { panic!("not ended") };
-        assert_eq!((said.stdout.len(), said.stderr.len()), (OUTPUT_MAX, 300_000));
+        let ChildEvent::Exited { code: 0, said: output } = event else { panic!("not ended") };
+        assert_eq!((output.stdout.len(), output.stderr.len()), (MAX_OUTPUT_BYTES, 300_000));
     }
 
     #[test]

@@ -3,12 +3,12 @@
 
 mod agent_environment;
 
+use std::fmt::Display;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use crate::{Environment, Started};
 use agents::standard::Places;
 use host::Service;
 use pcmk_client::ipc::ClusterUser;
@@ -16,21 +16,23 @@ use sansio::Now;
 use sansio::edge::{Level, User};
 use sysbus::Systemd;
 
-/// Where agents keep what need not survive a reboot.
-const AGENTS_STATE: &str = "/run/resource-agents";
+use crate::{Environment, ProcessSetup};
 
-/// The `crm_exit_t` with which a daemon stays down.
-const FATAL: u8 = 100;
+/// Where agents store state that need not survive a reboot.
+const AGENT_STATE_DIR: &str = "/run/resource-agents";
 
-/// Sets a process up to run agents, and returns the cluster's user.
+/// The exit status (`crm_exit_t`) after which a daemon is not respawned.
+const EXIT_FATAL: u8 = 100;
+
+/// Adds what the executor needs to a process's setup, and returns the cluster user.
 ///
 /// # Errors
 /// The exit status, if the executor's socket cannot be set up. The reason has been logged.
-pub fn prepare(started: &mut Started) -> Result<ClusterUser, ExitCode> {
-    let Started { config: process, warnings } = started;
-    if let Err(why) = make_directory(Path::new(AGENTS_STATE)) {
+pub fn prepare(setup: &mut ProcessSetup) -> Result<ClusterUser, ExitCode> {
+    let ProcessSetup { config: process, warnings } = setup;
+    if let Err(error) = make_directory(Path::new(AGENT_STATE_DIR)) {
         warnings.push(format!(
-            "Could not create resource agent temporary directory {AGENTS_STATE}: {why}"
+            "Could not create resource agent temporary directory {AGENT_STATE_DIR}: {error}"
         ));
     }
     let user = match (pcmk_client::ipc::service(pcmk_proto::executor::SERVICE), ClusterUser::find())
@@ -39,10 +41,11 @@ pub fn prepare(started: &mut Started) -> Result<ClusterUser, ExitCode> {
             process.services.push(Service { config, rule, waits_for_ready: true });
             user
         }
-        (Err(why), _) | (_, Err(why)) => return Err(cannot_serve(process, &why)),
+        (Err(error), _) | (_, Err(error)) => return Err(cannot_serve(process, &error)),
     };
-    process.recorder = crate::recorder();
-    // The agents that a killed daemon has left running. A reboot clears the record.
+    process.recorder = crate::recorder_config();
+    // This registry lets the next run find the agents that a killed daemon has left running. A
+    // reboot clears it.
     process.leftovers = Some(format!("/run/{}.children", process.daemon).into());
     let claims = format!("/run/{}.claims", process.daemon);
     // If this fails, the core warns about the first file that it cannot read or write.
@@ -53,35 +56,35 @@ pub fn prepare(started: &mut Started) -> Result<ClusterUser, ExitCode> {
         let systemd = systemd.clone();
         Box::pin(async move { systemd.perform(call).await })
     }));
-    process.exits.cannot_start = FATAL;
+    process.exits.cannot_start = EXIT_FATAL;
     process.connect = pcmk_client::ipc::connect_options(user);
     Ok(user)
 }
 
 /// Logs that an IPC service cannot be set up, and returns the exit status.
-pub fn cannot_serve(process: &host::Config, why: &str) -> ExitCode {
-    let why = format!("Failed to create IPC server: {why}: shutting down and staying down");
-    host::say_once(process, "main", &[(Level::Error, &why)]);
-    ExitCode::from(FATAL)
+pub fn cannot_serve(process: &host::Config, error: &dyn Display) -> ExitCode {
+    let message = format!("Failed to create IPC server: {error}: shutting down and staying down");
+    host::say_once(process, "main", &[(Level::Error, &message)]);
+    ExitCode::from(EXIT_FATAL)
 }
 
-/// The executor's settings in the daemon with this name.
+/// The configuration of the executor's core. `daemon` is the name of the daemon that contains it.
 pub fn core_config(
     now: Now,
     environment: &Environment,
     user: ClusterUser,
     daemon: &str,
 ) -> execd::Config {
-    let text = |name: &str, default: &str| {
+    let variable_or = |name: &str, default: &str| {
         std::env::var(name).ok().filter(|value| !value.is_empty()).unwrap_or(default.into())
     };
     let ocf_root = "/usr/lib/ocf".to_owned();
     execd::Config {
         places: Places {
-            ocf_path: text("OCF_RA_PATH", &format!("{ocf_root}/resource.d")),
+            ocf_path: variable_or("OCF_RA_PATH", &format!("{ocf_root}/resource.d")),
             ocf_root,
             secrets: "/var/lib/pacemaker/lrm/secrets".into(),
-            environment: agent_environment::environment(environment, daemon),
+            environment: agent_environment::for_agents(environment, daemon),
         },
         cluster_user: Some(User { uid: user.uid, gid: user.gid }),
         buffer: pcmk_client::ipc::codec().buffer,
@@ -92,10 +95,10 @@ pub fn core_config(
     }
 }
 
-/// Creates a directory and its parents, readable for all as far as the umask allows.
+/// Creates a directory and its parents with mode 0755, less the umask.
 ///
 /// # Errors
-/// The system's.
+/// The directory cannot be created.
 pub fn make_directory(path: &Path) -> std::io::Result<()> {
     std::fs::DirBuilder::new().recursive(true).mode(0o755).create(path)
 }

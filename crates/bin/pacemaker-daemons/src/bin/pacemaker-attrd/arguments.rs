@@ -14,27 +14,27 @@ pub(crate) const PROGRAM: Program = Program {
         Opt::new(STAND_ALONE, 's', "Run without the CIB, as the invoking user (for testing)"),
         LOGFILE_OPTION,
     ],
-    words: &[],
-    single_word: false,
+    commands: &[],
+    single_operand: false,
 };
 
 #[cfg(test)]
 mod tests {
-    use pcmk_daemon::{Arguments, Request};
+    use pcmk_daemon::{Arguments, Invocation};
 
     use super::*;
 
     #[test]
     fn options_are_those_of_the_reference() {
         let parsed = |line: &str| PROGRAM.parse(line.split(' ')).ok();
-        assert_eq!(parsed("attrd"), Some(Request::Serve(Arguments::default())));
-        let Some(Request::Serve(args)) = parsed("attrd -sVV -l /a --logfile=/b") else {
+        assert_eq!(parsed("attrd"), Some(Invocation::Serve(Arguments::default())));
+        let Some(Invocation::Serve(args)) = parsed("attrd -sVV -l /a --logfile=/b") else {
             panic!("the daemon does not run")
         };
         assert_eq!((args.has(STAND_ALONE), args.logs.verbosity), (true, 2));
         assert_eq!(args.logs.log_files, ["/a", "/b"]);
-        assert_eq!(parsed("attrd -$"), Some(Request::Print(pcmk_daemon::version(), None)));
-        assert_eq!(parsed("attrd --help"), Some(Request::Print(PROGRAM.help(), None)));
+        assert_eq!(parsed("attrd -$"), Some(Invocation::Print(pcmk_daemon::version(), None)));
+        assert_eq!(parsed("attrd --help"), Some(Invocation::Print(PROGRAM.help(), None)));
         assert!(parsed("attrd metadata").is_none() && parsed("attrd --bogus").is_none());
     }
 }

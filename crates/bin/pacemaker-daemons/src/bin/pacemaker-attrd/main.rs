@@ -14,7 +14,7 @@ use host::privileges::{Capabilities, Role};
 use messaging::cluster::Kind;
 use pacemaker_daemons::startup;
 use pcmk_client::ipc::ClusterUser;
-use pcmk_daemon::{Arguments, Environment, Machine, Started};
+use pcmk_daemon::{Arguments, Environment, Machine, ProcessSetup};
 use pcmk_proto::attrd::SERVICE;
 use sansio::Now;
 
@@ -25,10 +25,10 @@ fn main() -> ExitCode {
 }
 
 fn serve(args: &Arguments) -> ExitCode {
-    let environment = Environment::of_process();
+    let environment = Environment::from_process();
     let stand_alone = args.has(arguments::STAND_ALONE);
-    let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Attrd, &environment, &args.logs);
+    let ProcessSetup { config: mut process, warnings } =
+        pcmk_daemon::prepare_process(Role::Attrd, &environment, &args.logs);
     if stand_alone
         && let Some(privileges) = &mut process.privileges
         && nix::unistd::Uid::effective().is_root()
@@ -62,7 +62,7 @@ fn core_config(now: Now, stand_alone: bool, user: ClusterUser) -> Config {
         seed: pcmk_daemon::seed(now),
         feature_limit: startup::feature_limit(),
         age: machine.clone(),
-        patterns: Arc::new(pcmk_daemon::patterns::matching),
+        patterns: Arc::new(pcmk_daemon::patterns::match_each),
         users: machine,
     }
 }

@@ -14,7 +14,9 @@ use messaging::cluster::Kind;
 use messaging::cpg;
 use pacemaker_daemons::startup;
 use pcmk_client::ipc::ClusterUser;
-use pcmk_daemon::{Arguments, Environment, Machine, OUTPUT_OPTIONS, Program, Started, Word};
+use pcmk_daemon::{
+    Arguments, Environment, Machine, OUTPUT_OPTIONS, PrintCommand, ProcessSetup, Program,
+};
 use pcmk_types::options::Daemon;
 use sansio::Now;
 use sansio::edge::Level;
@@ -27,19 +29,19 @@ const PROGRAM: Program = Program {
     name: DAEMON,
     purpose: "The controller elects the DC and executes the scheduler's decisions.",
     options: OUTPUT_OPTIONS,
-    words: &[
-        Word {
+    commands: &[
+        PrintCommand {
             name: "metadata",
             help: "the controller's cluster options, as XML",
             text: || Daemon::Controller.metadata_at(pcmk_daemon::initial_feature_set()),
         },
-        Word {
+        PrintCommand {
             name: "version",
             help: "the version in the format that crmsh reads",
             text: crm_version,
         },
     ],
-    single_word: true,
+    single_operand: true,
 };
 
 fn main() -> ExitCode {
@@ -52,9 +54,9 @@ fn crm_version() -> String {
 }
 
 fn serve(args: &Arguments) -> ExitCode {
-    let environment = Environment::of_process();
-    let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Controld, &environment, &args.logs);
+    let environment = Environment::from_process();
+    let ProcessSetup { config: mut process, warnings } =
+        pcmk_daemon::prepare_process(Role::Controld, &environment, &args.logs);
     let user = match startup::prepare_clustered(&mut process, DAEMON, controld::SERVICE) {
         Ok(user) => user,
         Err(status) => return status,
@@ -132,7 +134,7 @@ impl controld::Machine for ControllerMachine {
     }
 
     fn time_of(&self, daemon: &str) -> Option<Duration> {
-        self.0.time_of(daemon)
+        self.0.cpu_time_of(daemon)
     }
 
     fn has_sbd(&self) -> bool {

@@ -12,7 +12,7 @@ use execd::Executor;
 use host::Made;
 use host::privileges::Role;
 use pacemaker_daemons::startup;
-use pcmk_daemon::{Arguments, Environment, Started};
+use pcmk_daemon::{Arguments, Environment, ProcessSetup};
 
 const DAEMON: &str = "pacemaker-execd";
 
@@ -21,13 +21,13 @@ fn main() -> ExitCode {
 }
 
 fn serve(args: &Arguments) -> ExitCode {
-    let environment = Environment::of_process();
-    let mut started = pcmk_daemon::start(Role::Execd, &environment, &args.logs);
-    let user = match pcmk_daemon::executor::prepare(&mut started) {
+    let environment = Environment::from_process();
+    let mut setup = pcmk_daemon::prepare_process(Role::Execd, &environment, &args.logs);
+    let user = match pcmk_daemon::executor::prepare(&mut setup) {
         Ok(user) => user,
         Err(status) => return status,
     };
-    let Started { config: process, warnings } = started;
+    let ProcessSetup { config: process, warnings } = setup;
     host::run(process, move |now, _| {
         startup::log_start(&warnings, "local executor");
         let config = pcmk_daemon::executor::core_config(now, &environment, user, DAEMON);

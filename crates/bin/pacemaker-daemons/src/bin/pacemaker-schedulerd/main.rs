@@ -3,7 +3,6 @@
 //! Its command line, exit statuses, files, environment and log messages match upstream's wherever
 //! tools, agents or administrators depend on them.
 
-use std::error::Error;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -12,8 +11,8 @@ use std::process::ExitCode;
 use host::privileges::Role;
 use host::{Made, Service};
 use pacemaker_daemons::startup::{self, EXIT_FATAL};
-use pcmk_client::ipc::{CLUSTER_GROUP, CLUSTER_USER, ClusterUser};
-use pcmk_daemon::{Arguments, Environment, OUTPUT_OPTIONS, Program, Started, Word};
+use pcmk_client::ipc::{CLUSTER_GROUP, CLUSTER_USER, ClusterUser, ClusterUserError};
+use pcmk_daemon::{Arguments, Environment, OUTPUT_OPTIONS, PrintCommand, ProcessSetup, Program};
 use pcmk_types::options::Daemon;
 use sansio::Now;
 use sansio::edge::User;
@@ -26,22 +25,22 @@ const PROGRAM: Program = Program {
     purpose: "The scheduler calculates the actions that bring the cluster to its configured\n\
               state.",
     options: OUTPUT_OPTIONS,
-    words: &[Word {
+    commands: &[PrintCommand {
         name: "metadata",
         help: "the scheduler's cluster options, as XML",
         text: || Daemon::Scheduler.metadata_at(pcmk_daemon::initial_feature_set()),
     }],
-    single_word: true,
+    single_operand: true,
 };
 
 #[derive(Debug, thiserror::Error)]
 enum StartupError {
     #[error("{0}")]
-    NoClusterUser(Box<dyn Error>),
+    NoClusterUser(ClusterUserError),
     #[error("Terminating due to bad permissions on {path}: {0}", path = schedulerd::FOLDER)]
     InputDirectory(DirectoryError),
     #[error("Failed to create pacemaker-schedulerd server: {0}: exiting and inhibiting respawn")]
-    IpcServer(Box<dyn Error>),
+    IpcServer(ClusterUserError),
 }
 
 /// Why the cluster user cannot create files in a directory.
@@ -60,11 +59,11 @@ fn main() -> ExitCode {
 }
 
 fn serve(args: &Arguments) -> ExitCode {
-    let environment = Environment::of_process();
-    let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Schedulerd, &environment, &args.logs);
+    let environment = Environment::from_process();
+    let ProcessSetup { config: mut process, warnings } =
+        pcmk_daemon::prepare_process(Role::Schedulerd, &environment, &args.logs);
     process.state_folder = Some(schedulerd::FOLDER.into());
-    process.recorder = pcmk_daemon::recorder();
+    process.recorder = pcmk_daemon::recorder_config();
     process.exits.cannot_start = EXIT_FATAL;
     let user = match prepare(&mut process) {
         Ok(user) => user,
@@ -80,10 +79,10 @@ fn serve(args: &Arguments) -> ExitCode {
 
 /// Checks that scheduler inputs can be saved, and adds the IPC service.
 fn prepare(process: &mut host::Config) -> Result<ClusterUser, StartupError> {
-    let user = ClusterUser::find().map_err(|error| StartupError::NoClusterUser(error.into()))?;
+    let user = ClusterUser::find().map_err(StartupError::NoClusterUser)?;
     check_writable(Path::new(schedulerd::FOLDER), user).map_err(StartupError::InputDirectory)?;
-    let (config, rule) = pcmk_client::ipc::service(schedulerd::SERVICE)
-        .map_err(|error| StartupError::IpcServer(error.into()))?;
+    let (config, rule) =
+        pcmk_client::ipc::service(schedulerd::SERVICE).map_err(StartupError::IpcServer)?;
     process.services.push(Service { config, rule, waits_for_ready: true });
     Ok(user)
 }

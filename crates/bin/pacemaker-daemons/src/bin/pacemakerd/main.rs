@@ -16,8 +16,8 @@ use arguments::{Command, RunOptions};
 use host::privileges::Role;
 use host::{Made, Service};
 use pacemaker_daemons::startup::{self, EXIT_FATAL};
-use pcmk_client::ipc::ClusterUser;
-use pcmk_daemon::{Environment, Options, Started};
+use pcmk_client::ipc::{ClusterUser, ClusterUserError};
+use pcmk_daemon::{Environment, LogOptions, ProcessSetup};
 use sansio::Now;
 use sansio::edge::{Account, Level};
 use supervisor::{PanicAction, Supervisor};
@@ -39,7 +39,7 @@ enum StartupError {
     #[error("Aborting start-up because active Pacemaker instance found")]
     AlreadyRunning,
     #[error("Failed to create pacemakerd server: {0}")]
-    IpcServer(Box<dyn std::error::Error>),
+    IpcServer(ClusterUserError),
 }
 
 fn main() -> ExitCode {
@@ -73,10 +73,10 @@ fn serve(run: RunOptions) -> ExitCode {
         errors.extend(system::create_recording_directories(&directory, &user));
     }
     let mut startup_warnings: Vec<String> = errors.iter().map(ToString::to_string).collect();
-    let environment = Environment::of_process();
-    let options = Options { verbosity: run.verbose, log_files: Vec::new() };
-    let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Pacemakerd, &environment, &options);
+    let environment = Environment::from_process();
+    let options = LogOptions { verbosity: run.verbose, log_files: Vec::new() };
+    let ProcessSetup { config: mut process, warnings } =
+        pcmk_daemon::prepare_process(Role::Pacemakerd, &environment, &options);
     startup_warnings.extend(warnings);
     startup_warnings.extend(pcmk_daemon::ignored_settings(&environment));
     if let Err(error) = prepare(&mut process) {
@@ -102,8 +102,8 @@ fn prepare(process: &mut host::Config) -> Result<(), StartupError> {
     if pcmk_client::ipc::Client::connect(supervisor::SERVICE).is_ok() {
         return Err(StartupError::AlreadyRunning);
     }
-    let (config, rule) = pcmk_client::ipc::service(supervisor::SERVICE)
-        .map_err(|error| StartupError::IpcServer(error.into()))?;
+    let (config, rule) =
+        pcmk_client::ipc::service(supervisor::SERVICE).map_err(StartupError::IpcServer)?;
     process.services.push(Service { config, rule, waits_for_ready: false });
     process.supervises = true;
     process.exits.cannot_start = EXIT_FATAL;

@@ -138,7 +138,7 @@ mod tests {
     fn daemons_inherit_what_they_need() {
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
         let old = vec![pair("NOTIFY_SOCKET", "/x"), pair("LC_ALL", "de_DE"), pair("PATH", "/bin")];
-        let none = Environment::of(&[("PCMK_logfacility", "none")]);
+        let none = Environment::from_pairs(&[("PCMK_logfacility", "none")]);
         let variables = with_daemon_settings(old.clone(), &none, false);
         let expected = [
             pair("PATH", "/bin"),
@@ -151,7 +151,7 @@ mod tests {
             pair("HA_logfile", DEFAULT_LOG_FILE),
         ];
         assert_eq!(variables, expected);
-        let local = Environment::of(&[("PCMK_logfacility", "local1")]);
+        let local = Environment::from_pairs(&[("PCMK_logfacility", "local1")]);
         let variables = with_daemon_settings(old, &local, true);
         assert!(variables.contains(&pair("PCMK_node_start_state", "standby")));
         assert!(variables.contains(&pair("HA_LOGFACILITY", "local1")));

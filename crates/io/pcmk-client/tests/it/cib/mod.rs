@@ -1,4 +1,4 @@
-//! The client on Debian's daemon.
+//! Tests of the CIB client against Debian's pacemaker-based.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use pcmk_client::cib::{Channel, Client, Error};
 use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::LegacyCode;
 
-/// Debian's daemon on an empty folder, and what is done beside it.
-fn beside<T: Send>(run: impl FnOnce(&Based) -> T + Send) -> T {
-    let folder = Folder::new().expect("a folder");
-    let based = Based::start(&Setup::reference(Mode::Cluster, folder.path()));
+/// Starts Debian's daemon on an empty directory, and calls `run` in its namespaces.
+fn with_upstream_daemon<T: Send>(run: impl FnOnce(&Based) -> T + Send) -> T {
+    let directory = Folder::new().expect("a folder");
+    let based = Based::start(&Setup::reference(Mode::Cluster, directory.path()));
     let based = based.unwrap_or_else(|why| panic!("{why}; cargo xtask setup"));
     let within = &based;
     based.within(|| run(within)).expect("its namespaces")
@@ -25,20 +25,20 @@ const CHANNELS: [Channel; 2] = [Channel::Command, Channel::SharedMemory];
 
 #[test]
 fn calls_are_answered_by_response_and_by_event() {
-    beside(|_| {
-        for (at, channel) in CHANNELS.into_iter().enumerate() {
+    with_upstream_daemon(|_| {
+        for (index, channel) in CHANNELS.into_iter().enumerate() {
             let mut client = Client::connect(channel, "test").expect("it serves");
             for (round, options) in
                 [CallOptions::SYNC_CALL, CallOptions::NONE].into_iter().enumerate()
             {
-                let id = format!("p{at}{round}");
+                let id = format!("p{index}{round}");
                 let input = document(&format!("<node id=\"{id}\" uname=\"{id}\"/>"));
                 let mut create = Call::new("cib_create");
                 create.section = Some("nodes");
                 create.data = Some(input.root());
                 create.options = options;
                 assert_eq!(client.call(create).expect("answered").code, LegacyCode(0));
-                // Again: what is there already is refused.
+                // Creating the same node again fails with EEXIST.
                 assert_eq!(client.call(create).expect("answered").code, LegacyCode(-17));
                 let mut query = Call::new("cib_query");
                 query.section = Some("nodes");
@@ -53,7 +53,7 @@ fn calls_are_answered_by_response_and_by_event() {
 
 #[test]
 fn long_messages_travel_both_ways() {
-    beside(|_| {
+    with_upstream_daemon(|_| {
         let mut client = Client::connect(Channel::Command, "test").expect("it serves");
         let nodes: String =
             (0..4_000).map(|n| format!("<node id=\"{n}\" uname=\"node-{n}\"/>")).collect();
@@ -72,7 +72,7 @@ fn long_messages_travel_both_ways() {
 
 #[test]
 fn the_service_for_queries_answers_them() {
-    beside(|_| {
+    with_upstream_daemon(|_| {
         let mut client = Client::connect(Channel::Query, "test").expect("it serves");
         let mut query = Call::new("cib_query");
         query.options = CallOptions::SYNC_CALL;
@@ -83,17 +83,17 @@ fn the_service_for_queries_answers_them() {
 
 #[test]
 fn changes_are_told_to_who_asked() {
-    beside(|_| {
+    with_upstream_daemon(|_| {
         let mut listener = Client::connect(Channel::Command, "listener").expect("it serves");
         listener.notify("cib_diff_notify", true).expect("acknowledged");
         let mut other = Client::connect(Channel::Command, "other").expect("it serves");
         let mut bump = Call::new("cib_bump");
         bump.options = CallOptions::SYNC_CALL;
         assert_eq!(other.call(bump).expect("answered").code, LegacyCode(0));
-        let told = listener.notification(Duration::from_secs(10)).expect("told");
-        assert_eq!(told.root().attr("subt"), Some("cib_diff_notify"));
-        assert_eq!(told.root().attr("cib_op"), Some("cib_bump"));
-        // One that comes while an answer is waited for is kept.
+        let notification = listener.notification(Duration::from_secs(10)).expect("told");
+        assert_eq!(notification.root().attr("subt"), Some("cib_diff_notify"));
+        assert_eq!(notification.root().attr("cib_op"), Some("cib_bump"));
+        // A notification that arrives while a call waits for its reply is queued.
         assert_eq!(other.call(bump).expect("answered").code, LegacyCode(0));
         assert_eq!(listener.call(Call::new("cib_query")).expect("answered").code, LegacyCode(0));
         assert!(listener.notification(Duration::from_secs(10)).is_ok());
@@ -106,7 +106,7 @@ fn changes_are_told_to_who_asked() {
 
 #[test]
 fn a_daemon_that_is_gone_is_said_to_be() {
-    let (stopped, gone) = beside(|based| {
+    let (stopped, gone) = with_upstream_daemon(|based| {
         let mut client = Client::connect(Channel::Command, "test").expect("it serves");
         based.signal(nix::sys::signal::Signal::SIGSTOP).expect("there");
         client.set_timeout(Duration::from_millis(100));
@@ -123,9 +123,9 @@ fn a_daemon_that_is_gone_is_said_to_be() {
         (stopped, gone)
     });
     assert_eq!((stopped, gone), (LegacyCode(-62), LegacyCode(-70)));
-    let folder = Folder::new().expect("a folder");
+    let directory = Folder::new().expect("a folder");
     let based =
-        Based::start(&Setup::reference(Mode::StandAlone, folder.path())).expect("it starts");
+        Based::start(&Setup::reference(Mode::StandAlone, directory.path())).expect("it starts");
     let refused = based.within(|| {
         nix::sched::unshare(nix::sched::CloneFlags::CLONE_NEWNET).expect("root");
         Client::connect(Channel::Command, "test").map(drop).expect_err("nobody serves").code()
@@ -134,13 +134,14 @@ fn a_daemon_that_is_gone_is_said_to_be() {
     assert!(based.stop().expect("it ends").success());
 }
 
-/// Corosync, which it started beside itself, is told by no service manager.
+/// No service manager stops the Corosync that was started for the daemon, so the fixture must.
 #[test]
 fn a_daemon_that_ends_leaves_no_process() {
-    let folder = Folder::new().expect("a folder");
-    let based = Based::start(&Setup::reference(Mode::Cluster, folder.path())).expect("it serves");
+    let directory = Folder::new().expect("a folder");
+    let based =
+        Based::start(&Setup::reference(Mode::Cluster, directory.path())).expect("it serves");
     let link = format!("/proc/{}/ns/net", based.pid());
-    let _keeps_its_name = std::fs::File::open(&link).expect("its own");
+    let _pins_namespace_id = std::fs::File::open(&link).expect("its own");
     let namespace = std::fs::read_link(link).expect("its own");
     let left = || {
         let processes = std::fs::read_dir("/proc").expect("processes").flatten();

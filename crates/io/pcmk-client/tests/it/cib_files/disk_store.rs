@@ -1,4 +1,5 @@
-//! A store over a real directory, done at once; only `cib.xml` waits to be told.
+//! A store on a real directory. File operations are executed at once, but `cib.xml` is rewritten
+//! only when a test calls `write_cib_xml`.
 
 use std::path::Path;
 
@@ -8,7 +9,7 @@ use host::files::Folder;
 use sansio::edge::Level;
 use sansio::{Cancel, Core, Job, JobId, Mono, Now, Wall};
 
-pub(crate) struct Live {
+pub(crate) struct DiskStore {
     store: Store,
     files: Folder,
     now: Mono,
@@ -17,45 +18,44 @@ pub(crate) struct Live {
     stopped: bool,
     pub(crate) cib: Document,
     pub(crate) started: Started,
-    pub(crate) said: Vec<(Level, String)>,
+    pub(crate) log: Vec<(Level, String)>,
 }
 
-impl Live {
-    pub(crate) fn start(folder: &Path, (uid, gid): (u32, u32)) -> Self {
-        let (folder_name, nothing) = (folder.display().to_string(), "<cib/>".into());
+impl DiskStore {
+    pub(crate) fn start(directory: &Path, (uid, gid): (u32, u32)) -> Self {
+        let (name, nothing) = (directory.display().to_string(), "<cib/>".into());
         let random = std::array::from_fn(|n| u8::try_from(n).unwrap_or(0));
-        let config =
-            Config { folder: folder_name, writes: true, keep_status: false, nothing, random };
+        let config = Config { folder: name, writes: true, keep_status: false, nothing, random };
         let cib = Document::new("cib").expect("a name");
         let started = Started { cib: cib.snapshot(), from: cib_store::From::Nothing, replayed: 0 };
-        let mut live = Self {
+        let mut disk_store = Self {
             store: Store::new(config),
-            files: Folder::locked(folder).owned_by(uid, gid),
+            files: Folder::locked(directory).owned_by(uid, gid),
             now: Mono(0),
             job: None,
             durable: 0,
             stopped: false,
             cib,
             started,
-            said: Vec::new(),
+            log: Vec::new(),
         };
-        live.work();
-        live.feed(Input::Judged { valid: true });
-        live
+        disk_store.execute_outputs();
+        disk_store.handle(Input::Judged { valid: true });
+        disk_store
     }
 
-    fn feed(&mut self, input: Input) {
+    fn handle(&mut self, input: Input) {
         let now = Now { mono: self.now, wall: Wall(0), utc_offset_s: 0 };
         self.store.handle(now, input);
-        self.work();
+        self.execute_outputs();
     }
 
-    fn work(&mut self) {
+    fn execute_outputs(&mut self) {
         while let Some(output) = self.store.poll_output() {
             match output {
                 Output::Files { id, steps, .. } => {
                     let outcome = self.files.perform(&steps);
-                    self.feed(Input::Files { id, outcome });
+                    self.handle(Input::Files { id, outcome });
                 }
                 Output::MakeBase { id, job } => self.job = Some((id, job)),
                 Output::Started(started) => {
@@ -65,7 +65,7 @@ impl Live {
                 }
                 Output::Refused(why) => panic!("{why}"),
                 Output::Durable(number) => self.durable = number,
-                Output::Log { level, text } => self.said.push((level, text)),
+                Output::Log { level, text } => self.log.push((level, text)),
                 Output::Stopped => self.stopped = true,
                 Output::NotDurable(_) | Output::Checked { .. } | Output::State(_) => {}
             }
@@ -73,30 +73,30 @@ impl Live {
     }
 
     pub(crate) fn change(&mut self, change: Change) {
-        self.feed(Input::Changed(Box::new(change)));
+        self.handle(Input::Changed(Box::new(change)));
     }
 
     pub(crate) fn is_durable(&self) -> bool {
         self.durable == self.store.last_change()
     }
 
-    /// Lets a second pass, and `cib.xml` follow.
-    pub(crate) fn follow(&mut self) {
+    /// Advances the clock by a second, and runs the jobs that rewrite `cib.xml`.
+    pub(crate) fn write_cib_xml(&mut self) {
         self.now = self.now + std::time::Duration::from_secs(1);
         let now = Now { mono: self.now, wall: Wall(0), utc_offset_s: 0 };
         while self.store.poll_timeout().is_some_and(|at| at <= now.mono) {
             self.store.handle_timeout(now);
-            self.work();
+            self.execute_outputs();
         }
         while let Some((id, job)) = self.job.take() {
             let base = job.run(&Cancel::new(&|| false));
-            self.feed(Input::BaseMade { id, base });
+            self.handle(Input::BaseMade { id, base });
         }
     }
 
     pub(crate) fn stop(&mut self) {
-        self.feed(Input::Stop);
-        self.follow();
-        assert!(self.stopped, "{:?}", self.said);
+        self.handle(Input::Stop);
+        self.write_cib_xml();
+        assert!(self.stopped, "{:?}", self.log);
     }
 }

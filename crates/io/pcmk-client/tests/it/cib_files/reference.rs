@@ -1,10 +1,11 @@
-//! Debian's pacemaker-based on files that ours left, and ours on what it left.
+//! Runs Debian's pacemaker-based on files that Systole's store wrote, and the reverse.
 //!
-//! Needs root: it runs alone (`-s -w`) as hacluster in namespaces of its own.
+//! These tests need root. The daemon runs in stand-alone mode (`-s -w`) as hacluster, in its own
+//! namespaces.
 
 use std::fs;
 use std::os::unix::fs::chown;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
@@ -14,25 +15,22 @@ use ha_xml::patchset::Version;
 use pcmk_client::cib_files::{Settled, current, settle};
 use sansio::edge::Level;
 
-use crate::cib_files::disk_store::Live;
+use crate::cib_files::disk_store::DiskStore;
 
 const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config><cluster_property_set id="o"><nvpair id="o-a" name="a" value="it's &lt;here&gt;"/></cluster_property_set></crm_config><nodes/><resources><primitive id="r" class="ocf" provider="pacemaker" type="Dummy"/></resources><constraints/></configuration></cib>"#;
 
-/// A directory of hacluster's.
-struct Folder(PathBuf);
+/// A temporary CIB directory that belongs to hacluster.
+struct CibDirectory(tempfile::TempDir);
 
-impl Folder {
-    fn new(name: &str) -> Self {
-        let path =
-            std::env::temp_dir().join(format!("cib-reference-{name}-{}", std::process::id()));
-        fs::create_dir(&path).expect("a new directory");
-        let folder = Self(path);
-        folder.give();
-        folder
+impl CibDirectory {
+    fn new() -> Self {
+        let directory = Self(tempfile::tempdir().expect("a new directory"));
+        directory.chown_to_hacluster();
+        directory
     }
 
     fn path(&self) -> &Path {
-        &self.0
+        self.0.path()
     }
 
     fn owner() -> (u32, u32) {
@@ -41,33 +39,33 @@ impl Folder {
         (user.uid.as_raw(), user.gid.as_raw())
     }
 
-    /// Everything in it becomes hacluster's.
-    fn give(&self) {
+    /// Gives the directory and its files to hacluster.
+    fn chown_to_hacluster(&self) {
         let (uid, gid) = Self::owner();
-        chown(&self.0, Some(uid), Some(gid)).expect("root");
-        for entry in fs::read_dir(&self.0).expect("readable") {
+        chown(self.path(), Some(uid), Some(gid)).expect("root");
+        for entry in fs::read_dir(self.path()).expect("readable") {
             chown(entry.expect("readable").path(), Some(uid), Some(gid)).expect("root");
         }
     }
 
     fn names(&self) -> Vec<String> {
-        let entries = fs::read_dir(&self.0).expect("readable");
+        let entries = fs::read_dir(self.path()).expect("readable");
         let names = entries.map(|entry| entry.expect("readable").file_name());
         names.map(|name| name.into_string().expect("UTF-8")).collect()
     }
 
-    /// Lets Debian's daemon start, and says what it runs on and what it logged.
-    fn reference(&self) -> (Document, String) {
-        self.give();
+    /// Runs Debian's daemon on the directory, and returns its CIB and its log.
+    fn run_upstream(&self) -> (Document, String) {
+        self.chown_to_hacluster();
         let script = "mount -t tmpfs none /dev/shm; mount -t tmpfs none /run; mount -t tmpfs none /var/log
             PCMK_stderr=1 /usr/lib/pacemaker/pacemaker-based -s -w -r \"$0\" >/run/log 2>&1 &
             for try in $(seq 100); do
                 cibadmin -Q -l >/run/cib 2>/dev/null && break
                 sleep 0.1
             done
-            # The file is written behind the start.
+            # The daemon writes the file some time after it has started.
             for try in $(seq 100); do grep -q 'Wrote version\\|Disabling CIB' /run/log && break; sleep 0.1; done
-            # The child that says so has not yet given the files their names.
+            # The child process that logs this has not renamed the files yet.
             for try in $(seq 600); do pgrep --parent $! >/dev/null || break; sleep 0.05; done
             kill $!; wait $!
             cat /run/cib; printf '\\n--\\n'; cat /run/log";
@@ -82,7 +80,7 @@ impl Folder {
                 "-c",
                 script,
             ])
-            .arg(&self.0)
+            .arg(self.path())
             .output()
             .expect("unshare: apt install util-linux");
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -91,17 +89,11 @@ impl Folder {
         (cib.unwrap_or_else(|error| panic!("{error}: {log}")), log.to_string())
     }
 
-    /// Starts ours on it, and ends it again.
-    fn ours(&self) -> (Started, Vec<String>) {
-        let live = Live::start(self.path(), Self::owner());
-        let errors = live.said.iter().filter(|(level, _)| *level == Level::Error);
-        (live.started.clone(), errors.map(|(_, text)| text.clone()).collect())
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
+    /// Loads the directory with Systole's store, and returns the result and the logged errors.
+    fn load_with_systole(&self) -> (Started, Vec<String>) {
+        let store = DiskStore::start(self.path(), Self::owner());
+        let errors = store.log.iter().filter(|(level, _)| *level == Level::Error);
+        (store.started.clone(), errors.map(|(_, text)| text.clone()).collect())
     }
 }
 
@@ -114,9 +106,9 @@ fn value(cib: &Document) -> Option<&str> {
     cib.root().descendants().find(|node| node.xml_id() == Some("o-a"))?.attr("value")
 }
 
-/// Gives a property a value, as a change of the configuration.
-fn set(live: &mut Live, value: &str) {
-    let mut cib = live.cib.snapshot();
+/// Changes the configuration by setting a cluster property.
+fn set(store: &mut DiskStore, value: &str) {
+    let mut cib = store.cib.snapshot();
     let before = cib.snapshot();
     cib.begin();
     let pair = cib.root().descendants().find(|node| node.xml_id() == Some("o-a")).expect("it").id();
@@ -126,34 +118,34 @@ fn set(live: &mut Live, value: &str) {
     cib.set_attr(root, "epoch", &(epoch + 1).to_string()).expect("a name");
     let changes = cib.commit().expect("begun");
     let patch = ha_xml::patchset::from_changes(&changes, &cib);
-    live.cib = cib.snapshot();
-    live.change(Change { before, after: cib, patch });
+    store.cib = cib.snapshot();
+    store.change(Change { before, after: cib, patch });
 }
 
-/// Files of ours with some changes.
-fn begun(folder: &Folder) -> Live {
-    fs::write(folder.path().join(names::XML), CIB).expect("written");
-    folder.give();
-    let mut live = Live::start(folder.path(), Folder::owner());
-    live.follow();
+/// Starts Systole's store on a new CIB, and makes five changes.
+fn store_with_changes(directory: &CibDirectory) -> DiskStore {
+    fs::write(directory.path().join(names::XML), CIB).expect("written");
+    directory.chown_to_hacluster();
+    let mut store = DiskStore::start(directory.path(), CibDirectory::owner());
+    store.write_cib_xml();
     for n in 0..5 {
-        set(&mut live, &format!("it's {n} & ä"));
+        set(&mut store, &format!("it's {n} & ä"));
     }
-    live
+    store
 }
 
 #[test]
 fn the_reference_takes_the_files_over_after_a_clean_stop_and_we_take_them_back() {
-    let folder = Folder::new("stop");
-    let mut live = begun(&folder);
-    live.stop();
-    drop(live);
-    let (cib, log) = folder.reference();
+    let directory = CibDirectory::new();
+    let mut store = store_with_changes(&directory);
+    store.stop();
+    drop(store);
+    let (cib, log) = directory.run_upstream();
     assert_eq!(version(&cib), "0.6");
     assert_eq!(value(&cib), Some("it's 4 & ä"));
     let bad = log.lines().find(|line| line.contains("error:") || line.contains("digest present"));
     assert_eq!(bad, None, "{log}");
-    let (started, errors) = folder.ours();
+    let (started, errors) = directory.load_with_systole();
     assert_eq!(errors, [""; 0]);
     assert_eq!((started.from, version(&started.cib)), (From::File, "0.6".into()));
     assert_eq!(value(&started.cib), value(&cib));
@@ -161,45 +153,45 @@ fn the_reference_takes_the_files_over_after_a_clean_stop_and_we_take_them_back()
 
 #[test]
 fn after_a_kill_it_gets_everything_by_settling() {
-    let folder = Folder::new("settle");
-    let live = begun(&folder);
-    assert!(live.is_durable());
-    drop(live);
-    assert!(folder.names().contains(&names::JOURNAL.to_string()));
-    let cib = current(folder.path()).expect("readable").expect("usable");
+    let directory = CibDirectory::new();
+    let store = store_with_changes(&directory);
+    assert!(store.is_durable());
+    drop(store);
+    assert!(directory.names().contains(&names::JOURNAL.to_string()));
+    let cib = current(directory.path()).expect("readable").expect("usable");
     assert_eq!(version(&cib), "0.6");
-    let settled = settle(folder.path(), Some(Folder::owner()), Duration::ZERO);
+    let settled = settle(directory.path(), Some(CibDirectory::owner()), Duration::ZERO);
     assert!(matches!(settled, Ok(Settled::Done(_))), "{settled:?}");
-    let (cib, log) = folder.reference();
+    let (cib, log) = directory.run_upstream();
     assert_eq!((version(&cib).as_str(), value(&cib)), ("0.6", Some("it's 4 & ä")));
     assert!(!log.contains("error:"), "{log}");
 }
 
 #[test]
 fn without_settling_what_is_missing_is_said_with_both_versions() {
-    let folder = Folder::new("kill");
-    let mut live = begun(&folder);
-    live.follow();
-    set(&mut live, "last");
-    assert!(live.is_durable());
-    drop(live);
-    let (cib, log) = folder.reference();
+    let directory = CibDirectory::new();
+    let mut store = store_with_changes(&directory);
+    store.write_cib_xml();
+    set(&mut store, "last");
+    assert!(store.is_durable());
+    drop(store);
+    let (cib, log) = directory.run_upstream();
     assert_eq!(version(&cib), "0.6", "only what the last second changed is missing: {log}");
     assert!(!log.contains("error:"), "{log}");
-    let (started, errors) = folder.ours();
+    let (started, errors) = directory.load_with_systole();
     assert_eq!(version(&started.cib), "0.6");
     let [error] = &errors[..] else { panic!("{errors:?}") };
     assert!(error.contains("version 0.7.0") && error.contains("version 0.6.0"), "{error}");
-    assert!(folder.names().iter().any(|name| name.starts_with(names::ASIDE)));
-    assert!(!folder.names().contains(&names::JOURNAL.to_string()));
+    assert!(directory.names().iter().any(|name| name.starts_with(names::ASIDE)));
+    assert!(!directory.names().contains(&names::JOURNAL.to_string()));
 }
 
-type Spoil = fn(&Path);
+type Damage = fn(&Path);
 
-/// What is run on with files that are not in order, by both.
+/// Systole and upstream load the same CIB from damaged files.
 #[test]
 fn both_run_on_the_same_of_files_that_are_not_in_order() {
-    let spoilt: [(&str, Spoil); 6] = [
+    let cases: [(&str, Damage); 6] = [
         ("no digest", |dir| fs::remove_file(dir.join(names::SIG)).expect("it")),
         ("an empty digest", |dir| fs::write(dir.join(names::SIG), "").expect("it")),
         ("a wrong digest", |dir| fs::write(dir.join(names::SIG), "0".repeat(32)).expect("it")),
@@ -210,21 +202,25 @@ fn both_run_on_the_same_of_files_that_are_not_in_order() {
         }),
         ("no file", |dir| fs::remove_file(dir.join(names::XML)).expect("it")),
     ];
-    for (what, spoil) in spoilt {
-        let seen = ["ours", "theirs"].map(|who| {
-            let folder = Folder::new(&format!("spoilt-{who}"));
-            let mut live = begun(&folder);
+    for (what, damage) in cases {
+        let loaded = ["systole", "upstream"].map(|stack| {
+            let directory = CibDirectory::new();
+            let mut store = store_with_changes(&directory);
             for n in 0..3 {
-                live.follow();
-                set(&mut live, &n.to_string());
+                store.write_cib_xml();
+                set(&mut store, &n.to_string());
             }
-            live.stop();
-            drop(live);
-            spoil(folder.path());
-            folder.give();
-            let cib = if who == "ours" { folder.ours().0.cib } else { folder.reference().0 };
+            store.stop();
+            drop(store);
+            damage(directory.path());
+            directory.chown_to_hacluster();
+            let cib = if stack == "systole" {
+                directory.load_with_systole().0.cib
+            } else {
+                directory.run_upstream().0
+            };
             (version(&cib), value(&cib).map(str::to_string))
         });
-        assert_eq!(seen[0], seen[1], "{what}");
+        assert_eq!(loaded[0], loaded[1], "{what}");
     }
 }
