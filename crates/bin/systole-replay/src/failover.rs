@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use inspect::failover::Stamp;
+use inspect::failover::LogTime;
 
 use crate::Verdict;
 use crate::error::Error;
@@ -38,11 +38,11 @@ pub(crate) fn run(paths: &[PathBuf], records: &[PathBuf]) -> Result<Verdict, Err
         return Ok(out.end(Verdict::Same));
     };
     failover.to_string().lines().for_each(|line| out.line(line));
-    let end = failover.steps.last().map_or(0, |step| step.after_ms);
+    let end = failover.steps.last().map_or(0, |step| step.elapsed_ms);
     let window = failover.began.0.saturating_sub(LEAD_TIME_MS)..=failover.began.0 + end;
     let (lines, verdict) = timeline_lines(records);
     let is_in_window =
-        |line: &&String| Stamp::take(line).is_some_and(|(at, _)| window.contains(&at.0));
+        |line: &&String| LogTime::parse_prefix(line).is_some_and(|(at, _)| window.contains(&at.0));
     lines.iter().filter(is_in_window).for_each(|line| out.line(line));
     Ok(out.end(verdict))
 }

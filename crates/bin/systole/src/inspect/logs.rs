@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use inspect::failover::{Fact, Stamp};
+use inspect::failover::{ClusterEvent, LogTime};
 use serde::{Deserialize, Serialize};
 
 use super::{InspectError, settings, times};
@@ -19,7 +19,7 @@ const BYTES_MAX: u64 = 256 << 20;
 #[serde(default)]
 pub(super) struct LoggedEvents {
     /// Each with its time in milliseconds since the epoch.
-    pub(super) events: Vec<(i64, Fact)>,
+    pub(super) events: Vec<(i64, ClusterEvent)>,
     /// What is missing from them.
     pub(super) gaps: Vec<String>,
 }
@@ -63,14 +63,14 @@ impl LoggedEvents {
             let read = read_lines(path, &mut budget, |line| {
                 let events = inspect::failover::read(line)
                     .into_iter()
-                    .map(|it| (epoch_ms(it.at, *modified), it.fact));
+                    .map(|it| (epoch_ms(it.time, *modified), it.event));
                 self.events
                     .extend(events.filter(|(time_ms, _)| wanted.contains(&(time_ms / 1000))));
             });
             self.gaps.extend(
                 read.err().map(|why| format!("{} could not be read: {why}", path.display())),
             );
-            if since.is_none() && self.events[known..].iter().any(|(_, fact)| fact.is_cause()) {
+            if since.is_none() && self.events[known..].iter().any(|(_, event)| event.is_cause()) {
                 break;
             }
             if budget == 0 {
@@ -127,11 +127,11 @@ fn read_lines(path: &Path, budget: &mut u64, mut each: impl FnMut(&str)) -> io::
 }
 
 /// A log line has no year and no time zone. It is local time, and not later than its file.
-fn epoch_ms(stamp: Stamp, modified: i64) -> i64 {
+fn epoch_ms(time: LogTime, modified: i64) -> i64 {
     const CLOCK_STEP_S: i64 = 7 * 86_400;
     let (year, ..) = times::local(modified).gregorian();
-    let is_older = stamp.in_year(year) / 1000 > modified + CLOCK_STEP_S;
-    let local_ms = stamp.in_year(year - i32::from(is_older));
+    let is_older = time.epoch_ms_in_year(year) / 1000 > modified + CLOCK_STEP_S;
+    let local_ms = time.epoch_ms_in_year(year - i32::from(is_older));
     let in_utc = |near_ms: i64| local_ms - i64::from(host::offset_at(near_ms / 1000)) * 1000;
     in_utc(in_utc(local_ms))
 }
@@ -141,13 +141,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn events_keep_their_released_wire_format() {
+        let json = r#"[{"Lost":"n2"},{"Failed":["n1","web","error"]},{"Quorum":true},"Idle"]"#;
+        let events: Vec<ClusterEvent> = serde_json::from_str(json).unwrap();
+        assert_eq!(events[1].to_string(), "Monitor of web on n1 failed: error");
+        assert_eq!(serde_json::to_string(&events).unwrap(), json);
+    }
+
+    #[test]
     fn the_year_comes_from_the_file() {
         let modified = times::parse("2027-01-02 00:00:00", 0).unwrap();
         for (line, date) in [
             ("Dec 31 23:59:58.250 x", "2026-12-31 23:59:58"),
             ("Jan  1 00:00:01 x", "2027-01-01 00:00:01"),
         ] {
-            assert_eq!(times::show(epoch_ms(Stamp::take(line).unwrap().0, modified) / 1000), date);
+            assert_eq!(
+                times::show(epoch_ms(LogTime::parse_prefix(line).unwrap().0, modified) / 1000),
+                date
+            );
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-use messaging::peer_query::{Answer, ClockOffset, Inquiry};
+use messaging::peer_query::{Answer, ClockOffset, Inquiry, NoAnswer};
 use qb_ipc::BlockingClient;
 use sansio::Core;
 use sansio::edge::{Conn, Input, Output};
@@ -17,6 +17,25 @@ use super::{InspectError, stack};
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Responses have no descriptor to wait on, so they are polled between events.
 const POLL: Duration = Duration::from_millis(2);
+
+/// Why a node has no answer. Each message completes "No answer from NODE: ...".
+#[derive(Debug, thiserror::Error)]
+enum PeerError {
+    #[error("it is not a member of this partition")]
+    NotAMember,
+    /// The node is a member, but has not joined the process group for queries.
+    #[error("its Pacemaker is stopped, or does not support queries")]
+    NoResponder,
+    #[error("the local Corosync is stopped or does not respond")]
+    NoCorosync,
+    #[error(transparent)]
+    Query(NoAnswer),
+    /// This process could not answer for the local node.
+    #[error(transparent)]
+    Local(InspectError),
+    #[error("its answer is invalid ({0})")]
+    InvalidAnswer(serde_json::Error),
+}
 
 /// The results by node name.
 pub(super) struct Replies<T> {
@@ -47,16 +66,14 @@ pub(super) fn ask<T: DeserializeOwned>(
     let mut replies = Replies { answers: BTreeMap::new(), unanswered: BTreeMap::new() };
     for (node, result) in results {
         let decode = |answer: Answer| {
-            Ok((
-                questions::decode(&answer.bytes)
-                    .map_err(|why| format!("its answer is invalid ({why})"))?,
-                answer.clock,
-            ))
+            Ok((questions::decode(&answer.bytes).map_err(PeerError::InvalidAnswer)?, answer.clock))
         };
         match result.and_then(decode) {
             Ok(answer) => _ = replies.answers.insert(node, answer),
             Err(why) => {
-                _ = replies.unanswered.insert(node, why.trim_start_matches("systole: ").to_owned());
+                _ = replies
+                    .unanswered
+                    .insert(node, why.to_string().trim_start_matches("systole: ").to_owned());
             }
         }
     }
@@ -70,7 +87,7 @@ pub(super) fn unanswered_lines(
 }
 
 /// The local node's name and all results. The local node has none if it has no responder.
-type Outcome = (String, BTreeMap<String, Result<Answer, String>>);
+type Outcome = (String, BTreeMap<String, Result<Answer, PeerError>>);
 
 fn ask_cluster(question: Vec<u8>, timeout: Duration) -> Option<Outcome> {
     let mut corosync = CorosyncClient::connect().ok()?;
@@ -81,33 +98,31 @@ fn ask_cluster(question: Vec<u8>, timeout: Duration) -> Option<Outcome> {
     let name = |id: u32| names.get(&id).cloned().unwrap_or_else(|| format!("node {id}"));
     let absent = names.keys().chain(&members).filter(|id| **id != local).map(|id| {
         let why = match members.contains(id) {
-            true => "its Pacemaker is stopped, or does not support queries",
-            false => "it is not a member of this partition",
+            true => PeerError::NoResponder,
+            false => PeerError::NotAMember,
         };
-        (name(*id), Err(why.to_owned()))
+        (name(*id), Err(why))
     });
     let mut results: BTreeMap<_, _> = absent.collect();
     results.extend(
-        replies
-            .into_iter()
-            .map(|(node, result)| (name(node.0), result.map_err(|why| why.to_string()))),
+        replies.into_iter().map(|(node, result)| (name(node.0), result.map_err(PeerError::Query))),
     );
     Some((name(local), results))
 }
 
 /// A read from a failing disk cannot be interrupted, so a thread is left behind after the timeout.
-fn ask_locally(question: Question, timeout: Duration) -> Result<Answer, String> {
+fn ask_locally(question: Question, timeout: Duration) -> Result<Answer, PeerError> {
     let (sender, receiver) = std::sync::mpsc::channel();
-    let answer = move || sender.send(questions::answer(&question).map_err(|why| why.to_string()));
-    stack::builder().spawn(answer).map_err(|why| why.to_string())?;
-    let bytes = receiver.recv_timeout(timeout).map_err(|_| "the query timed out")??;
+    let answer = move || sender.send(questions::answer(&question).map_err(PeerError::Local));
+    stack::builder().spawn(answer).map_err(|why| PeerError::Local(InspectError::Io(why)))?;
+    let bytes =
+        receiver.recv_timeout(timeout).map_err(|_| PeerError::Query(NoAnswer::TimedOut))??;
     Ok(Answer { bytes, clock: ClockOffset::default() })
 }
 
 fn without_cluster() -> Outcome {
     let local = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
-    let why = "the local Corosync is stopped or does not respond".to_owned();
-    (local, BTreeMap::from([("the other nodes".to_owned(), Err(why))]))
+    (local, BTreeMap::from([("the other nodes".to_owned(), Err(PeerError::NoCorosync))]))
 }
 
 fn drive(mut inquiry: Inquiry) -> Result<Inquiry, qb_ipc::Error> {

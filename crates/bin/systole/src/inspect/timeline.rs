@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use inspect::failover::{Fact, Said, Stamp, Story};
+use inspect::failover::{ClusterEvent, EventTimeline, LogTime, Said};
 use serde::Serialize;
 
 use super::logs::LoggedEvents;
@@ -46,26 +46,29 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
             format!("The clock of {node} differs by {ahead_ms:+} ms; its times are corrected.")
         }));
         warnings.extend(found.gaps.iter().map(|gap| format!("On {node}, {gap}.")));
-        logged.extend(found.events.into_iter().filter_map(|(time_ms, fact)| {
+        logged.extend(found.events.into_iter().filter_map(|(time_ms, event)| {
             Some(Said {
-                at: Stamp(time_ms.checked_sub(ahead_ms)?.try_into().ok()?),
-                by: node.clone(),
-                fact,
+                time: LogTime(time_ms.checked_sub(ahead_ms)?.try_into().ok()?),
+                logged_by: node.clone(),
+                event,
             })
         }));
     }
     let is_range = args.since.is_some();
-    let story =
-        if is_range { inspect::failover::all(logged) } else { inspect::failover::last(logged) };
-    let events = story.as_ref().map(events).unwrap_or_default();
-    let facts = || story.iter().flat_map(|story| &story.steps).map(|step| &step.fact);
-    let cause = facts().find(|fact| fact.is_root_cause()).or(facts().next());
+    let merged = if is_range {
+        inspect::failover::full_timeline(logged)
+    } else {
+        inspect::failover::last(logged)
+    };
+    let events = merged.as_ref().map(events).unwrap_or_default();
+    let shown = || merged.iter().flat_map(|merged| &merged.steps).map(|step| &step.event);
+    let cause = shown().find(|event| event.is_root_cause()).or(shown().next());
     let end = events.iter().rfind(|event| event.kind.ends_with("_result")).or(events.last());
     let timeline = Timeline {
         cause: cause
             .filter(|_| !is_range)
-            .map(|fact| fact.to_string().trim_end_matches('.').to_owned()),
-        unfinished: story.as_ref().is_some_and(|story| story.is_unfinished),
+            .map(|event| event.to_string().trim_end_matches('.').to_owned()),
+        unfinished: merged.as_ref().is_some_and(|merged| merged.is_unfinished),
         duration_ms: end.map_or(0, |event| event.elapsed_ms),
         events,
         warnings,
@@ -74,35 +77,35 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     output::print(args.json, &timeline, |timeline| timeline.lines(is_range))
 }
 
-fn events(story: &Story) -> Vec<Event> {
-    let events = story.steps.iter().map(|step| Event {
-        time_ms: (story.began.0 + step.after_ms).cast_signed(),
-        elapsed_ms: step.after_ms,
-        node: step.by.clone(),
-        kind: kind(&step.fact),
-        text: step.fact.to_string(),
-        duration_ms: step.took_ms,
+fn events(merged: &EventTimeline) -> Vec<Event> {
+    let events = merged.steps.iter().map(|step| Event {
+        time_ms: (merged.began.0 + step.elapsed_ms).cast_signed(),
+        elapsed_ms: step.elapsed_ms,
+        node: step.logged_by.clone(),
+        kind: kind(&step.event),
+        text: step.event.to_string(),
+        duration_ms: step.duration_ms,
     });
     events.collect()
 }
 
-fn kind(fact: &Fact) -> &'static str {
-    match fact {
-        Fact::Silent(_) => "token_lost",
-        Fact::Left(_) => "membership",
-        Fact::Lost(_) => "node_lost",
-        Fact::Leaves(_) => "shutdown",
-        Fact::Back(_) => "node_joined",
-        Fact::Failed(..) => "monitor_failed",
-        Fact::Quorum(_) => "quorum",
-        Fact::DcLost(_) | Fact::Elected(_) => "election",
-        Fact::Changed(_) => "change",
-        Fact::Reason(_) | Fact::Planned(_) => "decision",
-        Fact::FencingAsked(_) => "fencing",
-        Fact::Fenced(..) => "fencing_result",
-        Fact::Ordered(..) => "action",
-        Fact::Done(..) => "action_result",
-        Fact::Idle => "idle",
+fn kind(event: &ClusterEvent) -> &'static str {
+    match event {
+        ClusterEvent::TokenLost { .. } => "token_lost",
+        ClusterEvent::MembersLeft { .. } => "membership",
+        ClusterEvent::NodeLost { .. } => "node_lost",
+        ClusterEvent::ShuttingDown { .. } => "shutdown",
+        ClusterEvent::NodeRejoined { .. } => "node_joined",
+        ClusterEvent::MonitorFailed { .. } => "monitor_failed",
+        ClusterEvent::QuorumChanged { .. } => "quorum",
+        ClusterEvent::DcLost { .. } | ClusterEvent::DcElected { .. } => "election",
+        ClusterEvent::CibChanged { .. } => "change",
+        ClusterEvent::FencingReason { .. } | ClusterEvent::ActionScheduled { .. } => "decision",
+        ClusterEvent::FencingRequested { .. } => "fencing",
+        ClusterEvent::FencingResult { .. } => "fencing_result",
+        ClusterEvent::ActionInitiated { .. } => "action",
+        ClusterEvent::ActionResult { .. } => "action_result",
+        ClusterEvent::Idle => "idle",
     }
 }
 

@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use inspect::dashboard::{Dashboard, History, Overview, STALE_MS, Sampled};
+use corosync_client::CsError;
+use inspect::dashboard::{Dashboard, History, Overview, STALE_MS, SampleError, Sampled};
 use inspect::diagnosis::Diagnosis;
 use pcmk_proto::cib::{CallOptions, DIFF_NOTIFY};
 
@@ -20,7 +21,11 @@ const REFRESH: Duration = Duration::from_secs(60);
 const REST_FACTOR: u32 = 4;
 
 /// A collector returns only when its connection has failed.
-type Failure = Result<Infallible, Box<dyn std::error::Error>>;
+type Failure = Result<Infallible, Box<dyn std::error::Error + Send + Sync>>;
+
+#[derive(Debug, thiserror::Error)]
+#[error("{0}. Check that it runs, and that this user's primary group is haclient")]
+struct CorosyncUnavailable(CsError);
 
 pub(super) struct Collectors {
     dashboard: Mutex<Dashboard>,
@@ -73,7 +78,8 @@ impl Collectors {
         stack::builder().spawn(move || {
             loop {
                 let Err(why) = follow(&this);
-                *slot(&mut this.dashboard()) = sampled(Err(why.to_string()));
+                *slot(&mut this.dashboard()) =
+                    sampled(Err(SampleError::CollectorFailed(why.into())));
                 sleep(INTERVAL);
             }
         })?;
@@ -81,12 +87,9 @@ impl Collectors {
     }
 
     fn follow_corosync(&self) -> Failure {
-        let describe = |why| {
-            format!("{why}. Check that it runs, and that this user's primary group is haclient")
-        };
-        let mut corosync = CorosyncClient::connect().map_err(describe)?;
+        let mut corosync = CorosyncClient::connect().map_err(CorosyncUnavailable)?;
         loop {
-            let sample = corosync.sample().map_err(describe)?;
+            let sample = corosync.sample().map_err(CorosyncUnavailable)?;
             self.dashboard().ring = sampled(Ok(sample));
             sleep(INTERVAL);
         }
@@ -162,6 +165,6 @@ impl Collectors {
     }
 }
 
-fn sampled<T>(result: Result<T, String>) -> Sampled<T> {
+fn sampled<T>(result: Result<T, SampleError>) -> Sampled<T> {
     Sampled { result, confirmed_ms: monotonic_ms() }
 }

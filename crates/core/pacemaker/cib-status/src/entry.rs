@@ -153,7 +153,7 @@ impl<'a> Entry<'a> {
         remote.map(NodeState::name).or_else(|| self.0.attr("on_node"))
     }
 
-    /// The claim that the entry stands for, if any.
+    /// The claim that this entry records, if any.
     pub fn claim(self) -> Option<ClaimEntry> {
         let is_refreshed = match self.0.attr("crm-debug-origin")? {
             CLAIM_ORIGIN => false,

@@ -80,7 +80,8 @@ impl<'a> NodeState<'a> {
         self.0.attr(Self::SHUT_DOWN).is_some_and(is_true)
     }
 
-    /// Whether a remote node's host has been told that the node is in maintenance mode.
+    /// Whether a remote node's connection host has been notified that the node is in maintenance
+    /// mode.
     pub fn is_in_maintenance(self) -> bool {
         self.0.attr("node_in_maintenance").is_some_and(is_true)
     }

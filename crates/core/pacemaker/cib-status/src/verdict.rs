@@ -1,4 +1,4 @@
-//! `<planner>`: what the planner tells the scheduler. It exists only in scheduler inputs.
+//! `<planner>`: the planner's instructions to the scheduler. It exists only in scheduler inputs.
 
 use std::collections::{BTreeMap, BTreeSet};
 

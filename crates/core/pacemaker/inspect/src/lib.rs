@@ -1,4 +1,13 @@
 //! The analysis behind `systole why`, `timeline`, `check` and the status page.
+//!
+//! | Module | Used by | Input | Result |
+//! |---|---|---|---|
+//! | [`diagnosis`] | `systole why` | A CIB | The causes of the scheduler's decisions about a resource or node |
+//! | [`failover`] | `systole timeline` | The logs of all nodes | The events of the last failover, with durations |
+//! | [`audit`] | `systole check` | A CIB, and facts about each node | A list of findings |
+//! | [`dashboard`] | The status page and the metrics | Samples from the local daemons | The cluster's state, health and recent history |
+//!
+//! This crate has no I/O. The `systole` program collects the inputs and prints the results.
 
 pub mod audit;
 pub mod dashboard;

@@ -99,7 +99,8 @@ impl History {
                 });
             }
         }
-        // After a gap, the time of arrival would say nothing about the results.
+        // After a gap in the samples, the time at which a result is first seen is not when it
+        // happened.
         if previous.is_none() {
             (self.results, self.busy) = (None, None);
         }

@@ -9,6 +9,8 @@ mod history;
 mod metrics;
 mod overview;
 
+use std::sync::Arc;
+
 use pcmk_proto::fencer::HistoryEntry;
 use serde::Serialize;
 
@@ -61,18 +63,31 @@ pub struct LinkSample {
     pub latency_us: Option<u64>,
 }
 
+/// Why there is no current sample from a daemon. Each message completes a sentence about it.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum SampleError {
+    #[error("it has not answered yet")]
+    NotYetSampled,
+    /// The last sample is at least [`STALE_MS`] old.
+    #[error("it has not answered for {} s", age_ms / 1000)]
+    Stale { age_ms: u64 },
+    /// The collector's connection has failed. The type of the error depends on the daemon.
+    #[error("{0}")]
+    CollectorFailed(Arc<dyn std::error::Error + Send + Sync>),
+}
+
 /// The latest result from one daemon.
 #[derive(Debug)]
 pub struct Sampled<T> {
     /// The sample, or why there is none.
-    pub result: Result<T, String>,
+    pub result: Result<T, SampleError>,
     /// When the daemon last confirmed it, on a monotonic clock.
     pub confirmed_ms: u64,
 }
 
 impl<T> Default for Sampled<T> {
     fn default() -> Self {
-        Self { result: Err("it has not answered yet".into()), confirmed_ms: 0 }
+        Self { result: Err(SampleError::NotYetSampled), confirmed_ms: 0 }
     }
 }
 
@@ -80,12 +95,12 @@ impl<T> Sampled<T> {
     /// The sample if it is current.
     ///
     /// # Errors
-    /// Why it is not.
-    pub fn current(&self, now_ms: u64) -> Result<&T, String> {
-        let sample = self.result.as_ref().map_err(String::clone)?;
+    /// There is no sample, or it is stale.
+    pub fn current(&self, now_ms: u64) -> Result<&T, SampleError> {
+        let sample = self.result.as_ref().map_err(SampleError::clone)?;
         match now_ms.saturating_sub(self.confirmed_ms) {
             ..STALE_MS => Ok(sample),
-            age_ms => Err(format!("it has not answered for {} s", age_ms / 1000)),
+            age_ms => Err(SampleError::Stale { age_ms }),
         }
     }
 }

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::dashboard::RingSample;
 
-/// What the CIB says about the cluster.
+/// The state of the cluster according to the CIB.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Overview {
     /// The cluster's name.

@@ -4,16 +4,20 @@ use std::fmt;
 
 use pcmk_types::time::{days_before_month, month_abbreviation};
 
-/// Logs name no year, so dates are counted in a leap year, in which every date exists.
+/// Log lines have no year, so dates are counted in a leap year, in which every date exists.
 const LEAP_YEAR: i32 = 2000;
 
-/// Milliseconds since the beginning of the year, as the node's clock has them.
+/// The time of a log line: milliseconds since the start of the year, in the node's local time.
+///
+/// `systole timeline` compares nodes across time zones and years, and stores milliseconds since the
+/// epoch here instead. It uses only the order and the differences of such values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Stamp(pub u64);
+pub struct LogTime(pub u64);
 
-impl Stamp {
-    /// Reads `Dec 18 16:21:05` or `Dec 18 16:21:05.520`, and gives the rest of the line.
-    pub fn take(line: &str) -> Option<(Self, &str)> {
+impl LogTime {
+    /// Parses `Dec 18 16:21:05` or `Dec 18 16:21:05.520` at the start of a line, and also returns
+    /// the rest of the line.
+    pub fn parse_prefix(line: &str) -> Option<(Self, &str)> {
         let mut words = line.trim_start().splitn(3, ' ');
         let month = words.next()?;
         let month = (1..=12).find(|number| month_abbreviation(*number) == month)?;
@@ -37,7 +41,7 @@ impl Stamp {
     }
 
     /// Milliseconds since the epoch if the log was written in `year`, and in UTC.
-    pub fn in_year(self, year: i32) -> i64 {
+    pub fn epoch_ms_in_year(self, year: i32) -> i64 {
         let day = self.0 / 86_400_000;
         let lacks_leap_day = !pcmk_types::time::is_leap_year(year) && day >= days_before(3);
         let days: i64 =
@@ -45,14 +49,14 @@ impl Stamp {
         (days - i64::from(lacks_leap_day)) * 86_400_000 + self.0.cast_signed()
     }
 
-    /// Milliseconds from an earlier time; 0 where it is a later one.
-    pub fn since(self, earlier: Self) -> u64 {
+    /// The milliseconds since `earlier`, or 0 if that time is later.
+    pub fn ms_since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0)
     }
 }
 
-/// As logs write it.
-impl fmt::Display for Stamp {
+/// Formats the time as in a log line.
+impl fmt::Display for LogTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (seconds, ms) = (self.0 / 1000, self.0 % 1000);
         let days = seconds / 86_400;

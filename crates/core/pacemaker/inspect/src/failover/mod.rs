@@ -1,25 +1,25 @@
-//! What happened in the last failover, step by step, with causes and durations.
-//!
-//! Each daemon says in its log what it noticed, decided and did; the logs of all
-//! nodes together tell the whole story:
+//! Reconstructs the last failover from the logs of all nodes, with its cause and durations.
 //!
 //! ```text
-//!  logs ─▶ line::read ─▶ facts in order of time ─▶ last() ─▶ Story: steps and sums
+//!  logs ─▶ parse_log ─▶ log entries of all nodes ─▶ last_failover ─▶ EventTimeline
 //! ```
 //!
 //! A failover begins with a cause (a lost node, a failure, a shutdown or fencing) and ends when
 //! the cluster is idle again. An event that several nodes log appears once.
 //!
-//! Sources: the sentences of Corosync 3.1 and Pacemaker 2.1 that `crm history` reads,
-//! too; so the logs may be of either stack.
+//! Sources: the log messages of Corosync 3.1 and Pacemaker 2.1 that `crm history` also reads.
+//! Systole logs the same messages, so the logs may come from either stack.
 
 mod boundaries;
+mod event;
 mod log_time;
 mod parse;
 #[cfg(test)]
 mod tests;
 mod timeline;
+mod wire;
 
-pub use log_time::Stamp;
-pub use parse::{Fact, Said, read};
-pub use timeline::{Step, Story, all, last};
+pub use event::{ClusterEvent, Said};
+pub use log_time::LogTime;
+pub use parse::read;
+pub use timeline::{EventTimeline, TimelineStep, full_timeline, last};

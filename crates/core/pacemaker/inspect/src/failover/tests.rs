@@ -1,8 +1,8 @@
-//! Logs of three nodes, and what they tell together.
+//! Tests of the log parser and of the failovers that it finds.
 
 use super::*;
 
-const ONE: &str = "\
+const N1_LOG: &str = "\
 Dec 18 16:20:01.000 n1 pacemaker-controld  [64] (controld) \tnotice: State transition S_TRANSITION_ENGINE -> S_IDLE | input=I_TE_SUCCESS
 Dec 18 16:21:04.300 [73] n1 corosync notice  [TOTEM ] A processor failed, forming new configuration: token timed out (1000ms), waiting 1200ms for consensus.
 Dec 18 16:21:05.510 [73] n1 corosync notice  [TOTEM ] A new membership (1.11) was formed. Members left: 2
@@ -14,7 +14,7 @@ Dec 18 16:21:05.556 n1 pacemaker-fenced    [45] (fenced) \tnotice: Operation 're
 Dec 18 16:21:05.557 n1 pacemaker-controld  [64] (controld) \tnotice: Initiating start operation vip_start_0 on n3 | action 5
 ";
 
-const THREE: &str = "\
+const N3_LOG: &str = "\
 Dec 18 16:21:05.517 n3 pacemaker-controld  [61] (controld) \tnotice: Node n2 state is now lost | nodeid=2 previous=member
 Dec 18 16:21:05.555 n3 pacemaker-fenced    [39] (fenced) \tnotice: Operation 'reboot' targeting n2 by n1 for pacemaker-controld.64@n1: OK (complete) | id=7c420862
 Dec 18 16:21:05.846 n3 pacemaker-controld  [61] (controld) \tnotice: Result of start operation for vip on n3: ok | graph action confirmed; call=13
@@ -23,9 +23,9 @@ this is no line of a log
 
 #[test]
 fn a_lost_node_is_told_from_its_silence_to_the_last_start() {
-    let story = last([read(THREE), read(ONE)].concat()).expect("a node was lost");
+    let timeline = last([read(N3_LOG), read(N1_LOG)].concat()).expect("a node was lost");
     assert_eq!(
-        story.to_string(),
+        timeline.to_string(),
         "\
 The last failover began at Dec 18 16:21:04.300.
    Elapsed  Log of    Event
@@ -56,13 +56,13 @@ fn a_failed_resource_begins_a_story_of_its_own() {
         log("3:01", "Result of monitor operation for web on n1: not running"),
         log("3:02", "Result of stop operation for web on n1: ok"),
     ];
-    let story = last(read(&text.concat())).expect("a resource failed");
-    let facts: Vec<String> = story.steps.iter().map(|step| step.fact.to_string()).collect();
+    let timeline = last(read(&text.concat())).expect("a resource failed");
+    let events: Vec<String> = timeline.steps.iter().map(|step| step.event.to_string()).collect();
     assert_eq!(
-        facts,
+        events,
         ["Monitor of web on n1 failed: not running", "Result of stop of web on n1: ok"]
     );
-    assert_eq!(story.began.to_string(), "Dec 08 09:03:01.000");
+    assert_eq!(timeline.began.to_string(), "Dec 08 09:03:01.000");
 }
 
 #[test]
@@ -71,11 +71,11 @@ fn quiet_logs_tell_nothing() {
     assert_eq!(last(read("Feb 30 99:00:00 x\nDec 18\nDec 18 1:2 a b\nFoo 1 00:00:00 a b\n")), None);
 }
 
-/// Logs are written by programs, and by who can make programs write: no cut and no
-/// change of a byte may end the reader.
+/// A log can contain any text, including text that users control. No truncated or altered line may
+/// make the parser panic.
 #[test]
 fn damaged_lines_are_read_or_left_out() {
-    let all = format!("{ONE}{THREE}");
+    let all = format!("{N1_LOG}{N3_LOG}");
     for at in (0..all.len()).filter(|at| all.is_char_boundary(*at)) {
         let _ = last(read(&all[at..]));
         let _ = last(read(&all[..at]));
@@ -101,15 +101,18 @@ fn a_cancelled_monitor_is_not_a_failure() {
 #[test]
 fn a_clean_shutdown_is_a_cause() {
     let log = controller_line(1, "Initiating controller shutdown sequence | limit=1200000ms");
-    let story = last(read(&log)).expect("a node left");
-    assert_eq!(story.steps[0].fact, Fact::Leaves("n1".to_owned()));
+    let timeline = last(read(&log)).expect("a node left");
+    assert_eq!(timeline.steps[0].event, ClusterEvent::ShuttingDown { node: "n1".to_owned() });
 }
 
 #[test]
 fn a_fencing_request_is_read_in_both_wordings() {
     for word in ["of", "targeting"] {
         let text = format!("Requesting fencing (reboot) {word} node n2 | action=1 timeout=60");
-        assert_eq!(read(&controller_line(1, &text))[0].fact, Fact::FencingAsked("n2".to_owned()));
+        assert_eq!(
+            read(&controller_line(1, &text))[0].event,
+            ClusterEvent::FencingRequested { target: "n2".to_owned() }
+        );
     }
 }
 
@@ -129,8 +132,11 @@ fn a_failover_ends_when_its_dc_is_idle() {
         controller_line(41, "Result of start operation for db on n1: ok"),
     ];
     let events = read(&log.concat());
-    assert_eq!(last(events.clone()).unwrap().steps.last().unwrap().after_ms, 19_000);
-    assert_eq!(all(events).unwrap().steps[3].fact.to_string(), "Configuration change: db-p");
+    assert_eq!(last(events.clone()).unwrap().steps.last().unwrap().elapsed_ms, 19_000);
+    assert_eq!(
+        full_timeline(events).unwrap().steps[3].event.to_string(),
+        "Configuration change: db-p"
+    );
 }
 
 #[test]
@@ -153,8 +159,8 @@ fn a_failed_stop_is_the_cause_and_failed_fencing_leaves_the_failover_open() {
         controller_line(40, "Node n2 state is now lost"),
     ];
     for (lines, is_unfinished) in [(4, true), (7, false)] {
-        let story = last(read(&log[..lines].concat())).unwrap();
-        assert_eq!(story.steps[0].fact.to_string(), "Result of stop of web on n2: error");
-        assert_eq!(story.is_unfinished, is_unfinished);
+        let timeline = last(read(&log[..lines].concat())).unwrap();
+        assert_eq!(timeline.steps[0].event.to_string(), "Result of stop of web on n2: error");
+        assert_eq!(timeline.is_unfinished, is_unfinished);
     }
 }

@@ -1,150 +1,147 @@
-//! Facts of all nodes as one story.
+//! Merges the log entries of all nodes into one timeline.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::failover::boundaries::last_failover;
-use crate::failover::{Fact, Said, Stamp};
+use super::boundaries::{FailoverEntries, find_last_failover};
+use super::event::{ClusterEvent, Said};
+use super::log_time::LogTime;
 
-/// What several nodes say within this time is one fact.
-const SAME_MS: u64 = 5_000;
+/// Equal events that different nodes log within this time are one event.
+const OTHER_NODE_DUPLICATE_MS: u64 = 5_000;
 /// The DC logs a cause on its own node twice within this time.
-const ECHO_MS: u64 = 500;
+const SAME_NODE_DUPLICATE_MS: u64 = 500;
 
-/// One step.
+/// A sequence of events, such as a failover from its cause to its last result.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
-    /// Milliseconds since the cause.
-    pub after_ms: u64,
-    /// Who said it first.
-    pub by: String,
-    /// What.
-    pub fact: Fact,
-    /// For a result: how long it took from the order.
-    pub took_ms: Option<u64>,
-}
-
-/// What happened, from its cause to the last result.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Story {
-    /// When its cause was noticed.
-    pub began: Stamp,
-    /// In order of time.
-    pub steps: Vec<Step>,
+pub struct EventTimeline {
+    /// The time of the first step.
+    pub began: LogTime,
+    /// The events in order of time, without [`ClusterEvent::Idle`].
+    pub steps: Vec<TimelineStep>,
     /// Whether an action is still pending, or a node still has to be fenced.
     pub is_unfinished: bool,
 }
 
-/// The last story in what all nodes said, in whatever order; None where no node was
-/// lost, no resource failed and nobody left.
-pub fn last(said: Vec<Said>) -> Option<Story> {
-    let events = merged(said);
-    let (events, is_unfinished) = last_failover(&events)?;
-    Some(Story { is_unfinished, ..story_of(events)? })
+/// An event in a timeline.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TimelineStep {
+    /// The time since the first step.
+    pub elapsed_ms: u64,
+    /// The node that logged the event first.
+    pub logged_by: String,
+    pub event: ClusterEvent,
+    /// For the result of an action or of fencing: the time since it was initiated.
+    pub duration_ms: Option<u64>,
+}
+
+/// The last failover in the log entries of all nodes, which may be in any order. Returns `None` if
+/// no event [is a cause](ClusterEvent::is_cause) of a failover.
+#[deprecated = "later:last=last_failover"]
+pub fn last(entries: Vec<Said>) -> Option<EventTimeline> {
+    let entries = sort_and_deduplicate(entries);
+    let FailoverEntries { entries, is_unfinished } = find_last_failover(&entries)?;
+    Some(EventTimeline { is_unfinished, ..build_timeline(entries)? })
 }
 
 /// All events as one timeline, or `None` if there are none.
-pub fn all(said: Vec<Said>) -> Option<Story> {
-    story_of(&merged(said))
+pub fn full_timeline(entries: Vec<Said>) -> Option<EventTimeline> {
+    build_timeline(&sort_and_deduplicate(entries))
 }
 
-/// Sorts the events, and drops those that another node has logged shortly before.
-fn merged(mut events: Vec<Said>) -> Vec<Said> {
-    events.sort();
-    let mut latest: BTreeMap<Fact, (Stamp, String)> = BTreeMap::new();
-    events.retain(|event| {
-        let earlier = latest.get(&event.fact).filter(|_| event.fact != Fact::Idle);
-        let is_new = earlier.is_none_or(|(at, by)| {
-            let gap_ms = event.at.since(*at);
-            if *by == event.by {
-                !event.fact.is_cause() || gap_ms > ECHO_MS
+/// Sorts the entries, and drops those whose event was logged shortly before.
+fn sort_and_deduplicate(mut entries: Vec<Said>) -> Vec<Said> {
+    entries.sort();
+    let mut last_kept: BTreeMap<ClusterEvent, (LogTime, String)> = BTreeMap::new();
+    entries.retain(|entry| {
+        // `Idle` is about the node that logs it, so it is never a duplicate.
+        let earlier = last_kept.get(&entry.event).filter(|_| entry.event != ClusterEvent::Idle);
+        let is_new = earlier.is_none_or(|(time, logged_by)| {
+            let gap_ms = entry.time.ms_since(*time);
+            if *logged_by == entry.logged_by {
+                !entry.event.is_cause() || gap_ms > SAME_NODE_DUPLICATE_MS
             } else {
-                gap_ms > SAME_MS
+                gap_ms > OTHER_NODE_DUPLICATE_MS
             }
         });
         if is_new {
-            latest.insert(event.fact.clone(), (event.at, event.by.clone()));
+            last_kept.insert(entry.event.clone(), (entry.time, entry.logged_by.clone()));
         }
         is_new
     });
-    events
+    entries
 }
 
-fn story_of(events: &[Said]) -> Option<Story> {
-    let shown = || events.iter().filter(|event| event.fact != Fact::Idle);
-    let began = shown().next()?.at;
-    let mut initiated: BTreeMap<(&str, &str), Stamp> = BTreeMap::new();
-    let steps = shown().map(|event| {
-        let start = match &event.fact {
-            Fact::Ordered(action, node) => initiated.insert((action, node), event.at).and(None),
-            Fact::FencingAsked(node) => initiated.insert(("", node), event.at).and(None),
-            Fact::Done(action, node, _) => initiated.remove(&(action, node)),
-            Fact::Fenced(node, _) => initiated.remove(&("", node)),
+/// An operation whose duration is measured from its initiation to its result.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Operation<'a> {
+    Action { action: &'a str, node: &'a str },
+    Fencing { target: &'a str },
+}
+
+fn build_timeline(entries: &[Said]) -> Option<EventTimeline> {
+    let shown = || entries.iter().filter(|entry| entry.event != ClusterEvent::Idle);
+    let began = shown().next()?.time;
+    let mut pending: BTreeMap<Operation<'_>, LogTime> = BTreeMap::new();
+    let steps = shown().map(|entry| {
+        let initiated_at = match &entry.event {
+            ClusterEvent::ActionInitiated { action, node } => {
+                pending.insert(Operation::Action { action, node }, entry.time);
+                None
+            }
+            ClusterEvent::FencingRequested { target } => {
+                pending.insert(Operation::Fencing { target }, entry.time);
+                None
+            }
+            ClusterEvent::ActionResult { action, node, .. } => {
+                pending.remove(&Operation::Action { action, node })
+            }
+            ClusterEvent::FencingResult { target, .. } => {
+                pending.remove(&Operation::Fencing { target })
+            }
             _ => None,
         };
-        let took_ms = start.map(|start| event.at.since(start));
-        Step {
-            after_ms: event.at.since(began),
-            by: event.by.clone(),
-            fact: event.fact.clone(),
-            took_ms,
+        TimelineStep {
+            elapsed_ms: entry.time.ms_since(began),
+            logged_by: entry.logged_by.clone(),
+            event: entry.event.clone(),
+            duration_ms: initiated_at.map(|start| entry.time.ms_since(start)),
         }
     });
-    Some(Story { began, steps: steps.collect(), is_unfinished: false })
+    Some(EventTimeline { began, steps: steps.collect(), is_unfinished: false })
 }
 
-impl fmt::Display for Fact {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Silent(why) => write!(f, "Corosync suspects a node failure: {why}"),
-            Self::Left(nodes) => write!(f, "New membership without node ID {nodes}"),
-            Self::Lost(node) => write!(f, "Node {node} is lost"),
-            Self::Leaves(node) => write!(f, "Node {node} is shutting down"),
-            Self::Back(node) => write!(f, "Node {node} rejoined"),
-            Self::Failed(node, rsc, end) => write!(f, "Monitor of {rsc} on {node} failed: {end}"),
-            Self::Quorum(true) => f.write_str("Quorum acquired"),
-            Self::Quorum(false) => f.write_str("Quorum lost"),
-            Self::DcLost(node) => write!(f, "The controller on the DC ({node}) has left"),
-            Self::Elected(node) => write!(f, "Node {node} is the DC"),
-            Self::Changed(why) | Self::Reason(why) => f.write_str(why),
-            Self::Planned(what) => write!(f, "Scheduled: {what}"),
-            Self::FencingAsked(node) => write!(f, "Requested fencing of {node}"),
-            Self::Fenced(node, end) => write!(f, "Result of fencing {node}: {end}"),
-            Self::Ordered(action, node) => write!(f, "Initiated {action} on {node}"),
-            Self::Done(action, node, end) => write!(f, "Result of {action} on {node}: {end}"),
-            Self::Idle => write!(f, "The cluster is idle"),
-        }
-    }
-}
-
-/// One line a step, the time since the cause first; then what it came to.
-impl fmt::Display for Story {
+/// Prints one line for each step, followed by the times until the last fencing and the last start.
+impl fmt::Display for EventTimeline {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "The last failover began at {}.", self.began)?;
         writeln!(f, "   Elapsed  Log of    Event")?;
         for step in &self.steps {
-            write!(f, "{:>10}  {:<8}  {}", seconds(step.after_ms), step.by, step.fact)?;
-            match step.took_ms {
-                Some(took) => writeln!(f, ", took {}", seconds(took))?,
+            write!(f, "{:>10}  {:<8}  {}", seconds(step.elapsed_ms), step.logged_by, step.event)?;
+            match step.duration_ms {
+                Some(duration_ms) => writeln!(f, ", took {}", seconds(duration_ms))?,
                 None => writeln!(f)?,
             }
         }
-        let is_fenced = |fact: &Fact| matches!(fact, Fact::Fenced(_, end) if end.starts_with("OK"));
-        let is_start = |fact: &Fact| matches!(fact, Fact::Done(action, _, end) if end == "ok" && action.starts_with("start"));
-        let after = |wanted: &dyn Fn(&Fact) -> bool| {
-            let found = self.steps.iter().rev().find(|step| wanted(&step.fact));
-            found.map(|step| seconds(step.after_ms))
-        };
-        for (what, time) in [
-            ("Time until the last node was fenced:", after(&is_fenced)),
-            ("Time until the last resource started:", after(&is_start)),
-        ] {
-            if let Some(time) = time {
-                writeln!(f, "{what} {time}")?;
-            }
+        let last_fencing = self.steps.iter().rfind(|step| is_successful_fencing(&step.event));
+        if let Some(step) = last_fencing {
+            writeln!(f, "Time until the last node was fenced: {}", seconds(step.elapsed_ms))?;
+        }
+        let last_start = self.steps.iter().rfind(|step| is_successful_start(&step.event));
+        if let Some(step) = last_start {
+            writeln!(f, "Time until the last resource started: {}", seconds(step.elapsed_ms))?;
         }
         Ok(())
     }
+}
+
+fn is_successful_fencing(event: &ClusterEvent) -> bool {
+    matches!(event, ClusterEvent::FencingResult { result, .. } if result.starts_with("OK"))
+}
+
+fn is_successful_start(event: &ClusterEvent) -> bool {
+    let ClusterEvent::ActionResult { action, result, .. } = event else { return false };
+    result == "ok" && action.starts_with("start")
 }
 
 fn seconds(ms: u64) -> String {
