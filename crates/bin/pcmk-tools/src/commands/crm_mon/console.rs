@@ -4,14 +4,14 @@
 //! Keys are those of Pacemaker 2.1.9's `crm_mon`. What scrolls and `q` are ours.
 
 mod screen;
-mod typed;
+mod keys;
 
 use status::Sections;
 
 use super::options::Settings;
 use crate::print::print_sequences;
 use screen::{lines, screenful};
-use typed::{Key, typed};
+use keys::{Key, typed};
 
 /// The terminal's other page, without a cursor.
 const ENTER: &str = "\x1b[?1049h\x1b[?25l";

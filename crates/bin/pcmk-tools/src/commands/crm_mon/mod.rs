@@ -1,18 +1,18 @@
 //! `crm_mon`: a cluster at a glance, once or for as long as somebody looks.
 //!
 //! Options, output, messages and exit statuses are those of Pacemaker 2.1.9. What is
-//! shown is put together by `status`; here is where it comes from ([`mod@live`]) and
-//! where it goes: text, a page ([`page`]), XML, the whole terminal.
+//! shown is put together by `status`; here is where it comes from ([`connection`]) and
+//! where it goes: text, a page ([`html`]), XML, the whole terminal.
 
-mod agent;
-mod background;
+mod external_agent;
+mod daemonize;
 mod console;
-mod file;
-mod follow;
-mod live;
+mod output_file;
+mod monitor;
+mod connection;
 mod options;
-mod page;
-mod view;
+mod html;
+mod render;
 
 use ha_xml::Document;
 use pcmk_types::codes::ExitCode;
@@ -25,10 +25,10 @@ use crate::output::{self, Output, Target};
 use crate::print::{print, print_error};
 use crate::times::with_offset;
 use ha_xml::Element;
-use live::{Cluster, Unreachable};
+use connection::{Cluster, Unreachable};
 use options::{Format, GROUPS, MAIN, Mode, Settings};
-use page::Head;
-use view::{Seen, Shown, show};
+use html::Head;
+use render::{Seen, Shown, show};
 
 /// A cluster without a DC or with an offline node, for monitoring software.
 const WARNING: ExitCode = ExitCode(1);
@@ -72,7 +72,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     };
     match settings.mode {
         Mode::Once => once(&settings, &place, &mut screen),
-        Mode::Follow | Mode::Background => follow::follow(&mut settings, &mut screen, called),
+        Mode::Follow | Mode::Background => monitor::follow(&mut settings, &mut screen, called),
     }
 }
 
@@ -107,7 +107,7 @@ fn refuse(
             output.finish(code)
         }
         Some("html") => {
-            print(&page::page(&head(given, "", None), &[], &[told]));
+            print(&html::page(&head(given, "", None), &[], &[told]));
             code
         }
         _ => tool.fail(code, &why),
@@ -195,7 +195,7 @@ impl Screen {
     fn open(settings: &Settings, head: Head, request: String) -> Result<Self, String> {
         if let Some(file) = &settings.file {
             // It is there and can be written before the cluster is asked.
-            file::check(file)
+            output_file::check(file)
                 .map_err(|why| format!("cannot write to {file}: {}", output::of_system(&why)))?;
         }
         let (format, file) = (settings.format, settings.file.clone());
@@ -261,7 +261,7 @@ impl Screen {
             Format::Xml | Format::OldXml => self.elements(vec![element], errors, code),
             Format::Html => {
                 let entries = [Entry::Item { text: text.to_owned(), class: None }];
-                self.write(&page::page(&self.head, &entries, errors), code)
+                self.write(&html::page(&self.head, &entries, errors), code)
             }
             Format::None => code,
             Format::Console | Format::Text | Format::Line => {
@@ -276,7 +276,7 @@ impl Screen {
         match self.format {
             _ if why.is_empty() => code,
             Format::Xml | Format::OldXml => self.elements(Vec::new(), why, code),
-            Format::Html => self.write(&page::page(&self.head, &[], why), code),
+            Format::Html => self.write(&html::page(&self.head, &[], why), code),
             Format::None => code,
             Format::Console | Format::Text | Format::Line => {
                 why.iter().for_each(|line| print_error(&format!("{line}\n")));
@@ -290,7 +290,7 @@ impl Screen {
     fn write(&self, text: &str, code: ExitCode) -> ExitCode {
         let written = match &self.file {
             None => Target::Standard.write(text),
-            Some(name) => file::replace(name, text),
+            Some(name) => output_file::replace(name, text),
         };
         let Err(why) = written else { return code };
         let name = self.file.as_deref().unwrap_or("standard output");

@@ -1,253 +1,183 @@
-//! An action of an agent that the command line describes, without a cluster.
+//! Actions of a configured resource's agent around the cluster, and digests of its
+//! parameters.
 
-use std::time::Duration;
+use pcmk_types::Task;
+use pcmk_types::codes::{ExitCode, ReturnCode};
+use sched_model::digest::meta_name;
+use sched_model::history::EntryId;
+use sched_model::{Cluster, Kind, NodeIdx, RscIdx};
 
-use agents::standard::{Action, Agent, Outcome, SECRET, Standard, ended};
-use pcmk_client::local_agents::{Run, places, run};
-use pcmk_types::codes::ExitCode;
-use pcmk_types::ocf::{self, agent_status_text_at};
-use pcmk_types::{ExecStatus, Task};
-use sansio::edge::{ChildEvent, Said};
-
-use super::installed;
-use super::options::{Asked, Given};
-use crate::output::{Format, Output};
-use crate::print::print_error;
-use crate::schemas::initial_feature_set;
+use super::End;
+use super::agent::{Wanted, execute as run_agent};
+use super::options::{Asked, Given, set};
+use super::session::Scene;
+use super::query::places;
+use crate::output::Output;
+use crate::tables::Table;
 use ha_xml::Element;
 
-/// The resource's name, as it has none.
-const NAME: &str = "test";
-/// What counts where `--timeout` is not given.
-const TIMEOUT_MS: i64 = 20_000;
-/// What is to be done.
-pub(super) struct Wanted<'a> {
-    /// Its name here.
-    pub(super) shown: &'static str,
-    /// Its name to agents.
-    pub(super) action: &'static str,
-    pub(super) given: &'a Given,
-    /// The resource, where one is configured.
-    pub(super) rsc: Option<&'a str>,
-    pub(super) parameters: &'a [(String, String)],
-    pub(super) timeout_ms: i64,
-    /// Parameters among the other arguments.
-    pub(super) overrides: &'a [(String, String)],
-    pub(super) asked: &'a Asked,
-    pub(super) verbosity: usize,
-}
+const EOPNOTSUPP: ReturnCode = ReturnCode(95);
+const DEFAULT_TIMEOUT_MS: u64 = 20_000;
 
-/// What was done: the agent's result and what it said.
-struct Done {
-    outcome: Outcome,
-    said: Said,
-}
-
-/// Runs the action, says what came of it, and ends with the agent's status.
-pub(super) fn execute(wanted: &Wanted<'_>, output: &mut Output) -> ExitCode {
-    let class = wanted.given.class.as_deref().unwrap_or_default();
-    let agent = wanted.given.agent.as_deref().unwrap_or_default();
-    let standard = match Standard::from_name(class) {
-        Some(Standard::Service) => Some(installed().service_standard(agent)),
-        standard => standard,
-    };
-    let done = match standard {
-        Some(standard @ (Standard::Ocf | Standard::Lsb)) => {
-            act(wanted, output.format(), standard, agent)
+/// Runs an action of a resource's agent here, whatever the cluster does.
+pub(super) fn execute(
+    scene: &mut Scene,
+    (shown, action): (&'static str, &'static str),
+    overrides: &[(String, String)],
+    verbosity: usize,
+    output: &mut Output,
+    asked: &Asked,
+) -> Result<ExitCode, End> {
+    let mut rsc = scene.resource()?;
+    let cluster = &mut scene.cluster;
+    let name = asked.resource.as_deref().unwrap_or_default();
+    if cluster[rsc].kind() == Kind::Clone {
+        let starts = ["force-start", "force-demote", "force-promote"].contains(&shown);
+        if starts && !asked.force && !places(cluster, rsc, name).is_empty() {
+            let id = &cluster[rsc].id;
+            output.error(&format!(
+                "It is not safe to {shown} {id} here: the cluster claims it is already active"
+            ));
+            output.error("Try setting target-role=Stopped first or specifying the force option");
+            return Err(End::code(ExitCode::UNSAFE));
         }
-        _ => {
-            let reason = format!("Manual execution of the {class} standard is unsupported");
-            let outcome = Outcome::failed(ocf::UNIMPLEMENT_FEATURE, ExecStatus::Error, reason);
-            Done { outcome, said: Said::default() }
-        }
+        rsc = cluster[rsc].children.first().copied().unwrap_or(rsc);
+    }
+    let unfit = match cluster[rsc].kind() {
+        Kind::Group => Some("group"),
+        _ if cluster.is_bundled(rsc) => Some("bundled"),
+        _ => None,
     };
-    show(wanted, &done, output);
-    let code = ExitCode(done.outcome.exit);
-    if code != ExitCode::OK {
-        output.error(&format!("crm_resource: Error performing operation: {}", code.text()));
+    if let Some(kind) = unfit {
+        output.error(&format!("Sorry, the {shown} option doesn't support {kind} resources"));
+        return Err(End::code(ExitCode::UNIMPLEMENT_FEATURE));
     }
-    code
-}
-
-fn act(wanted: &Wanted<'_>, format: Format, standard: Standard, name: &str) -> Done {
-    let provider = wanted.given.provider.as_deref().unwrap_or_default();
-    let agent = Agent { standard, provider, name };
-    let mut environment = environment(format);
-    let mut tell = |name: &str, value: &str| environment.push((name.into(), value.into()));
-    tell("HA_debug", if wanted.verbosity > 0 { "1" } else { "0" });
-    if let Some(level) = wanted.asked.level.filter(|level| *level >= 0) {
-        tell("OCF_CHECK_LEVEL", &level.to_string());
-    }
-    if wanted.verbosity > 1 {
-        tell("OCF_TRACE_RA", "1");
-    }
-    if std::env::var_os("OCF_TRACE_FILE").is_none() {
-        tell("OCF_TRACE_FILE", "/dev/stderr");
-    }
-    let timeout_ms = match wanted.timeout_ms {
-        0 => TIMEOUT_MS,
+    let text = |name: &str| cluster[rsc].def.attr(name).map(str::to_owned);
+    let given = Given { class: text("class"), provider: text("provider"), agent: text("type") };
+    let timeout_ms = match asked.timeout_ms {
+        0 => i64::try_from(timeout_ms(cluster, rsc, action)).unwrap_or(i64::MAX),
         ms => ms,
     };
-    let mut parameters = wanted.parameters.to_vec();
-    super::options::set(&mut parameters, "CRM_meta_timeout", &timeout_ms.to_string());
-    super::options::set(&mut parameters, "crm_feature_set", &initial_feature_set().to_string());
-    for (name, value) in wanted.overrides {
-        super::options::set(&mut parameters, name, value);
+    let mut parameters: Vec<(String, String)> = Vec::new();
+    let params = cluster.params(rsc, None);
+    params.iter().for_each(|(name, value)| set(&mut parameters, name, value));
+    for (name, value) in &cluster[rsc].meta {
+        set(&mut parameters, &meta_name(name), value);
     }
-    let places = places(environment);
-    let (mut env, secrets) = agent.environment(&places, wanted.rsc.unwrap_or(NAME), &parameters);
-    env.extend(secrets.into_iter().map(|secret| {
-        // Secrets of a resource that does not exist cannot be had: what is given counts.
-        let value = wanted.rsc.map_or(Ok(SECRET.into()), |_| host::secret::read(&secret.file));
-        let value = value.unwrap_or_else(|why| {
-            print_error(&format!(
-                "crm_resource: cannot read a secret, so the agent receives the placeholder \
-                 '{SECRET}': {why}\n"
-            ));
-            SECRET.into()
-        });
-        (secret.variable, String::from_utf8_lossy(&value).into_owned())
-    }));
-    let program = agent.programs(&places).into_iter().next().unwrap_or_default();
-    let task = Task::from(wanted.action);
-    let action = standard.action(&task).as_str();
-    let timeout = u64::try_from(timeout_ms).map_or(Duration::MAX, Duration::from_millis);
-    let args = vec![action.to_owned()];
-    let event = run(&Run { program: program.clone(), args, env, input: String::new(), timeout });
-    let kind = "Resource agent";
-    let action = Action { standard, name: action, program: &program, timeout_ms, kind };
-    done(action, event)
+    let parent = cluster[rsc].parent;
+    let is_anonymous = parent.is_some_and(|parent| cluster.is_anonymous_clone(parent));
+    let id = if is_anonymous { name } else { &*cluster[rsc].id };
+    let wanted = Wanted {
+        shown,
+        action,
+        given: &given,
+        rsc: Some(id),
+        parameters: &parameters,
+        timeout_ms,
+        overrides,
+        asked,
+        verbosity,
+    };
+    Ok(run_agent(&wanted, output))
 }
 
-fn done(action: Action<'_>, event: ChildEvent) -> Done {
-    let mut outcome = ended(action, &event);
-    let mut said = match event {
-        ChildEvent::Exited { said, .. } => said,
-        // What was not ended by itself is not listened to.
-        ChildEvent::Signalled { .. } => Said::default(),
-        ChildEvent::TimedOut { .. } => {
-            outcome.reason = Some("Resource agent did not exit within specified timeout".into());
-            Said::default()
-        }
-        ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => Said::default(),
-    };
-    if said == Said::default()
-        && outcome.status == ExecStatus::Done
-        && let Some(text) = &outcome.output
-    {
-        said.stderr = text.clone().into_bytes();
-    }
-    Done { outcome, said }
+/// How long an action of a resource may take.
+pub(super) fn timeout_ms(cluster: &Cluster, rsc: RscIdx, action: &str) -> u64 {
+    let mut cluster = cluster.clone();
+    let def = std::sync::Arc::clone(&cluster[rsc].def);
+    let task = Task::from(action);
+    let meta = cluster.op_meta(rsc, None, &task, 0, def.op(&task, 0, true));
+    let timeout = sched_model::attributes::value(&meta, "timeout");
+    timeout.and_then(|ms| ms.parse().ok()).filter(|ms| *ms > 0).unwrap_or(DEFAULT_TIMEOUT_MS)
 }
 
-/// The environment of this process, and what the reference's tools add to it.
-pub(super) fn environment(format: Format) -> Vec<(String, String)> {
-    let own = std::env::vars_os();
-    let text = |value: std::ffi::OsString| value.into_string().ok();
-    let mut all: Vec<(String, String)> =
-        own.filter_map(|(name, value)| text(name).zip(text(value))).collect();
-    let mut set = |name: &str, value: &str, always: bool| {
-        let is_there = all.iter().any(|(known, _)| known == name);
-        if always || !is_there {
-            super::options::set(&mut all, name, value);
-        }
+/// `--digests`
+pub(super) fn digests(
+    scene: &mut Scene,
+    overrides: &[(String, String)],
+    output: &mut Output,
+) -> Result<ExitCode, End> {
+    let rsc = scene.resource()?;
+    let Some(node) = scene.node else {
+        return Err(End::usage("Must supply a node name with -N"));
     };
-    set("PCMK_service", "crm_resource", true);
-    set("OCF_OUTPUT_FORMAT", format.name(), true);
-    set("HA_logfacility", "none", false);
-    set("PCMK_logfacility", "none", false);
-    all
+    let cluster = &mut scene.cluster;
+    if cluster[rsc].kind() != Kind::Primitive {
+        return Err(End::code(EOPNOTSUPP.exit()));
+    }
+    let entry = best_entry(cluster, rsc, node);
+    let (task, mut interval_ms) = match entry.map(|entry| &cluster.histories[entry]) {
+        Some(entry) => (entry.task.clone().unwrap_or(Task::Start), entry.interval_ms),
+        None => (Task::Start, 0),
+    };
+    let given = overrides.iter().find(|(name, _)| name == "CRM_meta_interval");
+    if let Some(interval) = given.and_then(|(_, interval)| interval.parse().ok()) {
+        interval_ms = interval;
+    }
+    let all = cluster.digests_with(rsc, (&task, interval_ms), node, entry, overrides);
+    let kinds = [
+        ("all", "all parameters"),
+        ("nonprivate", "non-private parameters"),
+        ("nonreloadable", "non-reloadable parameters"),
+    ];
+    let mut element = Element::new("digests")
+        .with("resource", &*cluster[rsc].id)
+        .with("node", &*cluster[node].name)
+        .with("task", task.as_str())
+        .with("interval", format!("{interval_ms}ms"));
+    for ((kind, what), digest) in kinds.into_iter().zip(all) {
+        let Some((parameters, hash)) = digest else { continue };
+        output.line(&format!("{hash} ({what})"));
+        let (meta, own): (Vec<_>, Vec<_>) =
+            parameters.into_iter().partition(|(name, _)| name.starts_with("CRM_meta_"));
+        let mut parameters = Element::new("parameters");
+        for part in [own, meta] {
+            let mut table = Table::default();
+            part.into_iter().for_each(|(name, value)| table.insert(&name, value.to_string()));
+            for (name, value) in table.iter() {
+                parameters = parameters.with(name.to_owned(), value.as_str());
+            }
+        }
+        let digest = Element::new("digest").with("type", kind).with("hash", hash);
+        element = element.child(digest.child(parameters));
+    }
+    output.element(element);
+    Ok(ExitCode::OK)
 }
 
-fn show(wanted: &Wanted<'_>, done: &Done, output: &mut Output) {
-    let Given { class, provider, agent } = wanted.given;
-    let (class, agent) = (class.as_deref().unwrap_or(""), agent.as_deref().unwrap_or(""));
-    let of_rsc = wanted.rsc.map(|rsc| format!(" for '{rsc}'")).unwrap_or_default();
-    for (name, value) in wanted.overrides {
-        output.line(&format!(
-            "Overriding the cluster configuration{of_rsc} with '{name}' = '{value}'"
-        ));
-    }
-    let of = match provider {
-        Some(provider) => format!("{class}:{provider}:{agent}"),
-        None => format!("{class}:{agent}"),
-    };
-    let shown =
-        wanted.rsc.map_or(wanted.shown.to_owned(), |rsc| format!("{} for {rsc}", wanted.shown));
-    output.operation(&line(&shown, &of, &done.outcome), done.outcome.status);
-    let text = |bytes: &[u8]| {
-        let bytes = bytes.split(|byte| *byte == 0).next().unwrap_or_default();
-        String::from_utf8_lossy(bytes).into_owned()
-    };
-    let (out, err) = (text(&done.said.stdout), text(&done.said.stderr));
-    let is_xml = ha_xml::Document::parse(out.trim_start().as_bytes()).is_ok();
-    if is_xml {
-        output.text(&out);
-    } else {
-        [&out, &err].into_iter().filter(|text| !text.is_empty()).for_each(|text| output.line(text));
-    }
-    if output.format() == Format::Xml {
-        let mut element = Element::new("resource-agent-action").with("action", wanted.shown);
-        element = element.with("class", class).with("type", agent).with_opt("rsc", wanted.rsc);
-        if let Some(provider) = provider {
-            element = element.with("provider", provider.as_str());
-        }
-        element =
-            element.child(overrides(wanted.overrides, wanted.rsc)).child(status(&done.outcome));
-        output.element(match command(done, &out, &err, is_xml) {
-            Some(command) => element.child(command),
-            None => element,
-        });
-    }
-}
-
-fn line(shown: &str, of: &str, outcome: &Outcome) -> String {
-    let reason = outcome.reason.as_ref().map(|text| format!(": {text}")).unwrap_or_default();
-    match outcome.status {
-        ExecStatus::Done => {
-            let (exit, text) =
-                (outcome.exit, agent_status_text_at(initial_feature_set(), outcome.exit));
-            format!("Operation {shown} ({of}) returned {exit} ({text}{reason})")
-        }
-        status => {
-            let status = status.text_at(initial_feature_set());
-            format!("Operation {shown} ({of}) could not be executed ({status}{reason})")
+/// The entry of a resource's history that tells best with which parameters it runs: one
+/// that started or found it, then a recurring one; no failure where there is another,
+/// rather one that knows what needs a restart, and the newest of them.
+fn best_entry(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Option<EntryId> {
+    let histories = &cluster.histories;
+    let history = histories.of(&cluster[node].name, &cluster[rsc].id).next()?;
+    let mut best: Option<EntryId> = None;
+    for id in history.entries() {
+        let Some(known) = best else {
+            best = Some(id);
+            continue;
+        };
+        let starts = |id: EntryId| {
+            let entry = &histories[id];
+            let task = entry.task.clone().unwrap_or_default();
+            let known = [Task::Monitor, Task::Start, Task::Promote, Task::MigrateFrom];
+            entry.interval_ms == 0 && known.iter().any(|one| task.eq_ignore_case(one))
+        };
+        let failed =
+            |id: EntryId| histories[id].id().is_some_and(|id| id.ends_with("_last_failure_0"));
+        let worse = if starts(known) {
+            !starts(id)
+        } else {
+            histories[known].interval_ms != 0 && !starts(id) && histories[id].interval_ms == 0
+        };
+        let has_digest = |id: EntryId| histories[id].restart_digest().is_some();
+        let is_left_out = worse
+            || (!failed(known) && failed(id))
+            || (has_digest(known) && !has_digest(id))
+            || histories.compare(known, id, true).is_gt();
+        if !is_left_out {
+            best = Some(id);
         }
     }
-}
-
-fn overrides(given: &[(String, String)], rsc: Option<&str>) -> Element {
-    let one = |(name, value): &(String, String)| {
-        let element = Element::new("override").with("name", name.as_str());
-        element.with("value", value.as_str()).with_opt("rsc", rsc)
-    };
-    given.iter().map(one).fold(Element::new("overrides"), Element::child)
-}
-
-fn status(outcome: &Outcome) -> Element {
-    let element = Element::new("agent-status")
-        .with("code", outcome.exit.to_string())
-        .with("message", agent_status_text_at(initial_feature_set(), outcome.exit))
-        .with("execution_code", outcome.status.number().to_string())
-        .with("execution_message", outcome.status.text_at(initial_feature_set()));
-    match &outcome.reason {
-        Some(reason) => element.with("reason", reason.as_str()),
-        None => element,
-    }
-}
-
-/// What the agent said: XML as it is, else each output for itself.
-fn command(done: &Done, out: &str, err: &str, is_xml: bool) -> Option<Element> {
-    if is_xml {
-        return Some(Element::new("command").cdata(out));
-    }
-    if out.is_empty() && err.is_empty() {
-        return None;
-    }
-    let command = Element::new("command").with("code", done.outcome.exit.to_string());
-    let outputs = [("stdout", out), ("stderr", err)].into_iter();
-    let outputs = outputs
-        .filter(|(_, text)| !text.is_empty())
-        .map(|(source, text)| Element::new("output").with("source", source).text(text));
-    Some(outputs.fold(command, Element::child))
+    best
 }

@@ -1,28 +1,28 @@
 //! `crm_resource`: resources of the cluster, and agents of this machine.
 //!
-//! Some commands need no cluster: which agents there are ([`list`]), and actions of one
-//! that the command line describes ([`mod@execute`]). All others begin with the cluster and
-//! what was named of it ([`scene`]): what is known of resources ([`show`], [`reasons`]),
-//! changes of the configuration ([`change`], [`place`]), what the daemons are to forget
-//! ([`clean`]), actions around the cluster ([`configured`]), and what takes as long as the
-//! cluster does ([`repeat`]).
+//! Some commands need no cluster: which agents there are ([`agent_info`]), and actions of one
+//! that the command line describes ([`agent`]). All others begin with the cluster and
+//! what was named of it ([`session`]): what is known of resources ([`query`], [`why`]),
+//! changes of the configuration ([`parameters`], [`location`]), what the daemons are to forget
+//! ([`cleanup`]), actions around the cluster ([`execute`]), and what takes as long as the
+//! cluster does ([`restart`]).
 //!
 //! Options, output, messages and exit statuses are those of Pacemaker 2.1.9.
 
-mod change;
-mod clean;
-mod configured;
+mod parameters;
+mod cleanup;
 mod execute;
-mod list;
+mod agent;
+mod agent_info;
 mod options;
-mod place;
-mod reasons;
-mod repeat;
-mod scene;
-mod show;
+mod location;
+mod why;
+mod restart;
+mod session;
+mod query;
 mod template;
 mod units;
-mod waiting;
+mod poller;
 
 use pcmk_client::local_agents::Installed;
 use pcmk_types::codes::ExitCode;
@@ -32,7 +32,7 @@ use crate::output::Output;
 use crate::print::print_error;
 
 use options::{Asked, Command, Given};
-use scene::Scene;
+use session::Scene;
 use units::BusUnits;
 
 /// The tool has ended.
@@ -226,14 +226,14 @@ fn act(
             );
             Ok(ExitCode::OK)
         }
-        (Command::Standards, _) => list::standards(output),
-        (Command::Providers, _) => list::providers(output, None),
-        (Command::Alternatives(agent), _) => list::providers(output, Some(agent)),
-        (Command::Agents(spec), _) => list::agents(output, spec),
-        (Command::Metadata(spec), _) => list::metadata(output, spec),
+        (Command::Standards, _) => agent_info::standards(output),
+        (Command::Providers, _) => agent_info::providers(output, None),
+        (Command::Alternatives(agent), _) => agent_info::providers(output, Some(agent)),
+        (Command::Agents(spec), _) => agent_info::agents(output, spec),
+        (Command::Metadata(spec), _) => agent_info::metadata(output, spec),
         (Command::Execute { shown, action }, Some(given)) => {
             let (parameters, timeout_ms) = (&asked.options[..], asked.timeout_ms);
-            let wanted = execute::Wanted {
+            let wanted = agent::Wanted {
                 shown,
                 action,
                 given,
@@ -244,13 +244,13 @@ fn act(
                 asked,
                 verbosity,
             };
-            Ok(execute::execute(&wanted, output))
+            Ok(agent::execute(&wanted, output))
         }
         (Command::Execute { shown, action }, None) => {
             let mut scene = Scene::open(asked, verbosity)?;
-            configured::execute(&mut scene, (shown, action), overrides, verbosity, output, asked)
+            execute::execute(&mut scene, (shown, action), overrides, verbosity, output, asked)
         }
-        (Command::Cluster { option: "wait", .. }, _) => repeat::wait(asked, output),
+        (Command::Cluster { option: "wait", .. }, _) => restart::wait(asked, output),
         (Command::Cluster { option, .. }, _) => {
             let scene = Scene::open(asked, verbosity)?;
             of_cluster(option, scene, asked, overrides, output)
@@ -267,36 +267,36 @@ fn of_cluster(
     output: &mut Output,
 ) -> Result<ExitCode, End> {
     if matches!(option, "constraints" | "stack") {
-        return reasons::constraints(scene, asked, output);
+        return why::constraints(scene, asked, output);
     }
     if matches!(option, "list" | "locate" | "query-xml" | "query-xml-raw") {
         status::include_offline_members(&mut scene.cluster);
     }
     let on = &mut scene;
     let done = match option {
-        "list" => show::list(on, output),
-        "list-raw" => show::names(on, output),
-        "list-cts" => show::for_tests(on, output),
-        "list-operations" => show::operations(on, asked, true, output),
-        "list-all-operations" => show::operations(on, asked, false, output),
-        "query-xml" => show::configuration(on, true, output),
-        "query-xml-raw" => show::configuration(on, false, output),
-        "get-parameter" => show::parameter(on, asked, output),
-        "get-property" => show::property(on, asked, output),
-        "locate" => show::locate(on, asked, output),
-        "why" => reasons::why(on, asked, output),
-        "digests" => configured::digests(on, overrides, output),
-        "set-parameter" => change::set(on, asked, output),
-        "delete-parameter" => change::delete(on, asked, output),
-        "set-property" => change::set_property(on, asked),
-        "delete" => change::delete_resource(on, asked),
-        "move" => place::move_away_or_to(on, asked, output),
-        "ban" => place::ban(on, asked, output),
-        "clear" => place::clear(on, asked, output),
-        "cleanup" => clean::cleanup(on, asked, output),
-        "refresh" => clean::refresh(on, asked, output),
-        "fail" => clean::fail(on, asked, output),
-        "restart" => repeat::restart(on, asked, output),
+        "list" => query::list(on, output),
+        "list-raw" => query::names(on, output),
+        "list-cts" => query::for_tests(on, output),
+        "list-operations" => query::operations(on, asked, true, output),
+        "list-all-operations" => query::operations(on, asked, false, output),
+        "query-xml" => query::configuration(on, true, output),
+        "query-xml-raw" => query::configuration(on, false, output),
+        "get-parameter" => query::parameter(on, asked, output),
+        "get-property" => query::property(on, asked, output),
+        "locate" => query::locate(on, asked, output),
+        "why" => why::why(on, asked, output),
+        "digests" => execute::digests(on, overrides, output),
+        "set-parameter" => parameters::set(on, asked, output),
+        "delete-parameter" => parameters::delete(on, asked, output),
+        "set-property" => parameters::set_property(on, asked),
+        "delete" => parameters::delete_resource(on, asked),
+        "move" => location::move_away_or_to(on, asked, output),
+        "ban" => location::ban(on, asked, output),
+        "clear" => location::clear(on, asked, output),
+        "cleanup" => cleanup::cleanup(on, asked, output),
+        "refresh" => cleanup::refresh(on, asked, output),
+        "fail" => cleanup::fail(on, asked, output),
+        "restart" => restart::restart(on, asked, output),
         other => Err(End::usage(format!("--{other} is not implemented"))),
     };
     // What was changed of a file is in it, whatever became of the rest.

@@ -9,7 +9,7 @@ use transition::{Action, ActionIx, Executor, Graph, Initiated, Kind, Pass, Walk}
 use super::Failure;
 use super::imagined::{Agent, Imagined, Outcome};
 use super::inject;
-use super::show::{Lines, Said};
+use super::printer::{Lines, Said};
 use ha_xml::Element;
 
 /// What runs the transition: nothing but notes in a document.

@@ -10,7 +10,7 @@ use sched_model::Cluster;
 use super::Failure;
 use super::imagined::{Agent, Imagined, Outcome};
 use super::options::Settings;
-use super::show::{Lines, Said};
+use super::printer::{Lines, Said};
 use crate::attributes::{self, Trouble, Wanted};
 use crate::cib_source::CibSource;
 use ha_xml::Element;

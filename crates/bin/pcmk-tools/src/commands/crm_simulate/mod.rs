@@ -1,6 +1,6 @@
 //! `crm_simulate`: what a cluster would do, and what would come of it.
 //!
-//! Behaviour as of Pacemaker 2.1.9. The CIB is read ([`source`]), changed as if something
+//! Behaviour as of Pacemaker 2.1.9. The CIB is read ([`input`]), changed as if something
 //! had happened ([`inject`]), planned, and the plan is run in thought ([`mod@execute`]); all
 //! changes are made to a copy ([`imagined`]) that may be saved.
 
@@ -9,8 +9,8 @@ mod imagined;
 mod inject;
 mod options;
 mod profile;
-mod show;
-mod source;
+mod printer;
+mod input;
 
 use ha_xml::{Document, Form};
 use pcmk_types::codes::{ExitCode, ReturnCode};
@@ -24,9 +24,9 @@ use crate::print::print_error;
 use ha_xml::Element;
 use imagined::Imagined;
 use options::{Extent, GROUPS, OPTIONS, Settings, Source};
-use show::{Lines, Log, Screen, Sections};
+use printer::{Lines, Log, Screen, Sections};
 
-pub(crate) use source::usable;
+pub(crate) use input::usable;
 
 /// Why it ends: the status, and what is said on standard error.
 type Failure = (ExitCode, String);
@@ -82,8 +82,8 @@ fn simulate(settings: &Settings<'_>, output: &mut Output) -> Result<(), Failure>
     let in_place = settings.in_place_file();
     let document = match &in_place {
         // A query would leave out what ACLs hide from CIB_user, and saving would then delete it.
-        Some(file) => source::read(&Source::File(file.clone()), settings.feature_set)?,
-        None => source::read(&settings.source, settings.feature_set)?,
+        Some(file) => input::read(&Source::File(file.clone()), settings.feature_set)?,
+        None => input::read(&settings.source, settings.feature_set)?,
     };
     if in_place.is_none() && settings.given.has("in-place") {
         print_error("crm_simulate: --in-place has no effect without a file or shadow copy\n");
@@ -91,13 +91,13 @@ fn simulate(settings: &Settings<'_>, output: &mut Output) -> Result<(), Failure>
     let saved = in_place.as_deref().or(settings.given.value("save-output"));
     if let Some(file) = saved {
         // It is there also when nothing comes of the rest.
-        source::save(file, &document).map_err(|why| not_created(file, &why))?;
+        input::save(file, &document).map_err(|why| not_created(file, &why))?;
     }
     let stated = sched_model::feature_set_of(&document).unwrap_or_default();
     let mut imagined = Imagined::new(document, settings.feature_set.unwrap_or(stated));
     let result = work(settings, &mut imagined, &mut screen);
     if let Some(file) = saved.filter(|_| imagined.is_changed()) {
-        let written = source::save(file, imagined.document());
+        let written = input::save(file, imagined.document());
         written.map_err(|why| not_created(file, &why))?;
     }
     leave(settings, imagined);
@@ -123,9 +123,9 @@ fn work(
     let moment = Moment::of(imagined.document(), settings.given.value("set-datetime"));
     let mut cluster = read(imagined.document(), settings, &moment, screen)?;
     if screen.talks() {
-        show::head(&cluster, screen);
+        printer::head(&cluster, screen);
         let sections = sections(settings, true);
-        let (entries, element) = show::cluster(&mut cluster, "cluster_status", sections);
+        let (entries, element) = printer::cluster(&mut cluster, "cluster_status", sections);
         screen.list("Current cluster status", entries, element);
     }
     if inject::is_asked_for(settings) {
@@ -136,7 +136,7 @@ fn work(
         cluster = read(imagined.document(), settings, &moment, screen)?;
     }
     if let Some(file) = settings.given.value("save-input") {
-        source::save(file, imagined.document())
+        input::save(file, imagined.document())
             .map_err(|why| (system_code(&why).exit(), format!("crm_simulate: {file}: {why}")))?;
     }
     if settings.extent == Extent::Status {
@@ -149,7 +149,7 @@ fn work(
     tell(settings, &plan, screen);
     save_graph(settings, &plan)?;
     if screen.talks() {
-        let (entries, element) = show::summary(&mut plan);
+        let (entries, element) = printer::summary(&mut plan);
         screen.list("Transition Summary", entries, element);
     }
     explain(settings, &plan, screen)?;
@@ -215,7 +215,7 @@ fn execute(
     if screen.talks() {
         let mut cluster = read(imagined.document(), settings, moment, screen)?;
         let sections = sections(settings, false);
-        let (entries, element) = show::cluster(&mut cluster, "revised_cluster_status", sections);
+        let (entries, element) = printer::cluster(&mut cluster, "revised_cluster_status", sections);
         screen.list("Revised Cluster Status", entries, element);
         leave(settings, cluster);
     }
@@ -313,7 +313,7 @@ fn tell(settings: &Settings<'_>, plan: &Plan, screen: &mut Screen<'_>) {
         (false, true) => ("Utilization Information", "utilizations"),
         (false, false) => return,
     };
-    let (entries, elements) = show::told(plan.told(), screen.quiet);
+    let (entries, elements) = printer::told(plan.told(), screen.quiet);
     screen.list(title, entries, Element::new(name).with_children(elements));
 }
 

@@ -9,8 +9,8 @@ use sched_model::Cluster;
 use scheduler::{Plan, Telling};
 
 use super::options::Settings;
-use super::show::{self, Screen};
-use super::{Moment, source};
+use super::printer::{self, Screen};
+use super::{Moment, input};
 use crate::print::print_error;
 use ha_xml::Element;
 
@@ -72,7 +72,7 @@ fn one(
         }
     };
     let start = processor_time();
-    let document = match source::usable("crm_simulate", document, Some(file)) {
+    let document = match input::usable("crm_simulate", document, Some(file)) {
         Ok(document) => document,
         Err((_, why)) => {
             print_error(&format!("{why}\n"));
@@ -87,7 +87,7 @@ fn one(
         }
         match planned(&document, &moment, settings, telling) {
             Ok(plan) => {
-                let (entries, told) = show::told(plan.told(), screen.quiet);
+                let (entries, told) = printer::told(plan.told(), screen.quiet);
                 for entry in entries {
                     let mut text = String::new();
                     entry.write(0, &mut text);

@@ -12,11 +12,11 @@ use pcmk_proto::cib::DIFF_NOTIFY;
 use pcmk_proto::fencer::{NOTIFY_FENCE, NOTIFY_HISTORY};
 use pcmk_types::codes::ExitCode;
 
-use super::agent::Agent;
+use super::external_agent::Agent;
 use super::console::{Asked, Console};
-use super::live::{Cluster, Unreachable};
+use super::connection::{Cluster, Unreachable};
 use super::options::{Format, Settings};
-use super::{Screen, background};
+use super::{Screen, daemonize};
 
 /// After a change the cluster is shown within this time, so that a burst is one change.
 const SETTLE: Duration = Duration::from_secs(2);
@@ -25,7 +25,7 @@ const MANY: u32 = 10;
 
 /// Follows the cluster until somebody ends it.
 pub(super) fn follow(settings: &mut Settings, screen: &mut Screen, called: &str) -> ExitCode {
-    if let Some(code) = background::settle(settings, called) {
+    if let Some(code) = daemonize::settle(settings, called) {
         return code;
     }
     let signals = match signals() {

@@ -11,7 +11,7 @@ use status::{Entry, Only, Show};
 
 use super::End;
 use super::options::{Asked, SetKind};
-use super::scene::Scene;
+use super::session::Scene;
 use crate::output::Output;
 use crate::resources::{BaseName, find};
 use crate::times::like_ctime;

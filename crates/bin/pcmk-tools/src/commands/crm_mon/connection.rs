@@ -9,7 +9,7 @@ use pcmk_types::codes::{ExitCode, ReturnCode};
 use status::{Launcher, Sections};
 
 use super::options::Settings;
-use super::view::Seen;
+use super::render::Seen;
 use crate::cib_source::remote::{self, RemoteFailure};
 use crate::daemons;
 use crate::fencing::Fencer;

@@ -7,7 +7,7 @@ use scheduler::Plan;
 use status::{Ban, Entry, FenceEvent, Launcher, Report, Sections, health_line, reduce_fencing};
 
 use super::options::{Format, Refusal, Settings};
-use super::page::{Head, page};
+use super::html::{Head, page};
 use crate::commands::crm_simulate::usable;
 use crate::reports::tell;
 use crate::times::CLOCK;

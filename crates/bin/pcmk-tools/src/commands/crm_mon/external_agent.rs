@@ -18,7 +18,7 @@ use pcmk_types::ExecStatus;
 use pcmk_types::key::{parse_op_key, parse_transition_key, parse_transition_magic};
 use pcmk_types::ocf::{self, agent_status_text};
 
-use super::background::BACKGROUND;
+use super::daemonize::BACKGROUND;
 use super::options::Settings;
 use crate::print::print_error;
 

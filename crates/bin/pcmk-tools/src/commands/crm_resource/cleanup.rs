@@ -10,8 +10,8 @@ use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
 
 use super::End;
 use super::options::Asked;
-use super::reasons::check;
-use super::scene::Scene;
+use super::why::check;
+use super::session::Scene;
 use crate::cib_source::Place;
 use crate::controller::{Controller, Wanted};
 use crate::daemons::clear_failures;

@@ -2,7 +2,7 @@
 
 use pcmk_types::codes::ExitCode;
 
-use super::execute::environment;
+use super::agent::environment;
 use super::{End, installed};
 use crate::output::Output;
 use ha_xml::Element;

@@ -10,7 +10,7 @@ use schema::Version;
 
 use super::End;
 use super::options::Asked;
-use super::scene::{Scene, forgiving, query};
+use super::session::{Scene, forgiving, query};
 use crate::cib_source::CibSource;
 use crate::output::Output;
 

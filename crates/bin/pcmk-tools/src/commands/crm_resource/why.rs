@@ -12,7 +12,7 @@ use status::Entry;
 
 use super::End;
 use super::options::Asked;
-use super::scene::Scene;
+use super::session::Scene;
 use crate::explain::Asked as Wanted;
 use crate::output::{Format, Output};
 use ha_xml::Element;
@@ -257,7 +257,7 @@ fn explain(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode
         Some(rsc) => Wanted::Only(vec![cluster[rsc].shown_id().to_owned()]),
         None => Wanted::All,
     };
-    let told = crate::explain::of_cib(&cluster.document, super::scene::view(), &wanted);
+    let told = crate::explain::of_cib(&cluster.document, super::session::view(), &wanted);
     if let Some((entry, element)) = told.map_err(|why| End::failed(ExitCode::CONFIG, why))? {
         let mut text = String::new();
         entry.write(0, &mut text);

@@ -12,9 +12,9 @@ use sched_model::{ActionFlags, Cluster, Kind, RscFlags, RscIdx, Whence};
 use scheduler::{Plan, Telling};
 
 use super::options::Asked;
-use super::scene::{Scene, open_cib, query, read};
-use super::waiting::Waiting;
-use super::{End, change, place};
+use super::session::{Scene, open_cib, query, read};
+use super::poller::Waiting;
+use super::{End, parameters, location};
 use crate::cib_source::Place;
 use crate::commands::crm_simulate::outcome;
 use crate::output::Output;
@@ -48,7 +48,7 @@ pub(super) fn wait(asked: &Asked, output: &mut Output) -> Result<ExitCode, End> 
             refused(code)
         })?;
         let mut left = at_work(document.root());
-        let cluster = read(planner::predicted(&document, super::scene::view()))?;
+        let cluster = read(planner::predicted(&document, super::session::view()))?;
         if !warned
             && cluster.options.raw(&DC_VERSION) != crate::common::dc_version(cluster.feature_set)
         {
@@ -284,24 +284,24 @@ impl Restart<'_> {
         if let Some(host) = self.host.clone().filter(|_| self.by_ban) {
             self.output.set_quiet(true);
             self.ban =
-                place::ban_briefly(self.scene, (&self.name, &host), self.asked, self.output)?;
+                location::ban_briefly(self.scene, (&self.name, &host), self.asked, self.output)?;
             return Ok(());
         }
         let of = (self.rsc, self.name.as_str());
-        self.roles = change::written(self.scene, of, "target-role", self.asked.force);
+        self.roles = parameters::written(self.scene, of, "target-role", self.asked.force);
         // Written small, as the reference does here and nowhere else.
         self.set_role(Some("stopped"))
     }
 
     fn set_role(&mut self, role: Option<&str>) -> Result<(), ReturnCode> {
         let of = (self.rsc, self.name.as_str());
-        change::set_meta(self.scene, of, ("target-role", role), self.asked, self.output)
+        parameters::set_meta(self.scene, of, ("target-role", role), self.asked, self.output)
     }
 
     /// Lets it run again.
     fn undo(&mut self) -> Result<(), ReturnCode> {
         if let Some(host) = self.host.clone().filter(|_| self.by_ban) {
-            return place::lift_ban(self.scene, (&self.name, &host), self.ban.take());
+            return location::lift_ban(self.scene, (&self.name, &host), self.ban.take());
         }
         let roles = std::mem::take(&mut self.roles);
         if let [(_, role)] = &roles[..] {
@@ -311,7 +311,7 @@ impl Restart<'_> {
         let alone = Asked { force: true, ..self.asked.clone() };
         roles.iter().try_for_each(|(id, role)| {
             let rsc = find(&self.scene.cluster, id, BaseName::Every).ok_or(ENXIO)?;
-            change::set_meta(
+            parameters::set_meta(
                 self.scene,
                 (rsc, id),
                 ("target-role", role.as_deref()),
@@ -412,7 +412,7 @@ fn stop_timeout_ms(cluster: &Cluster, rsc: RscIdx) -> u64 {
         let children = resource.children.iter();
         return children.map(|child| stop_timeout_ms(cluster, *child)).max().unwrap_or(0);
     }
-    super::configured::timeout_ms(cluster, rsc, "stop")
+    super::execute::timeout_ms(cluster, rsc, "stop")
 }
 
 #[cfg(test)]

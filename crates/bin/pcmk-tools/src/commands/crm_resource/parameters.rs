@@ -13,7 +13,7 @@ use scheduler::Plan;
 
 use super::End;
 use super::options::{Asked, SetKind};
-use super::scene::Scene;
+use super::session::Scene;
 use crate::attributes::{ENOTUNIQ, ENXIO, search};
 use crate::output::{Format, Output, Target};
 use ha_xml::Element;
