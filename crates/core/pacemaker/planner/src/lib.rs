@@ -4,6 +4,8 @@
 //! section where that would be wrong, and adds [`Hold`]s for what is in doubt. The scheduler
 //! blocks the held actions, so that every tool can name their reasons. [`Guard`] is a second
 //! barrier, for the DC's dispatch. `docs/spec/planner.md` has the requirements.
+//!
+//! [`simulation`] predicts the CIB that results from an event or from a transition.
 
 mod absences;
 mod corrections;
@@ -14,9 +16,11 @@ mod guard;
 mod guests;
 mod members;
 mod migrations;
+mod pending;
 mod placeholders;
 mod reach;
 mod remotes;
+pub mod simulation;
 mod status;
 mod takeovers;
 mod unprobed;
@@ -37,6 +41,7 @@ use sched_model::rules::Facts;
 pub use self::absences::Absence;
 pub use self::doubts::Doubts;
 pub use self::guard::{Guard, Holder};
+pub use self::pending::{busy_resources, pending_actions};
 pub use self::status::{carried_claim, is_lost, may_be_active};
 
 /// The mutations of the specification.

@@ -1,78 +1,75 @@
-//! The whole terminal: the cluster from where somebody has scrolled to, and keys that choose what
-//! is shown.
+//! The interactive console: a scrollable full-screen display, with keys that toggle its options.
 //!
-//! Keys are those of Pacemaker 2.1.9's `crm_mon`. What scrolls and `q` are ours.
+//! The keys are those of Pacemaker 2.1.9's `crm_mon`. Systole adds scrolling and `q`.
 
-mod screen;
 mod keys;
+mod screen;
 
 use status::Sections;
+use system_libs::terminal::UnknownTerminal;
 
-use super::options::Settings;
+use super::args::set_detail;
+use super::settings::Settings;
 use crate::print::print_sequences;
-use screen::{lines, screenful};
-use keys::{Key, typed};
+use keys::{Key, read_keys};
+use screen::{render_page, wrap_text};
 
-/// The terminal's other page, without a cursor.
-const ENTER: &str = "\x1b[?1049h\x1b[?25l";
-const LEAVE: &str = "\x1b[?25h\x1b[?1049l";
-/// Where nobody says how large it is.
-const SIZE: (usize, usize) = (80, 24);
+/// Switches to the alternate screen and hides the cursor.
+const ENTER_SCREEN: &str = "\x1b[?1049h\x1b[?25l";
+const LEAVE_SCREEN: &str = "\x1b[?25h\x1b[?1049l";
+/// The columns and rows to assume if the terminal does not report its size.
+const DEFAULT_SIZE: (usize, usize) = (80, 24);
 
-/// What keys ask for; where several come at once, the greatest counts.
+/// The effect of a key. If several keys arrive at once, the greatest one applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Asked {
-    /// To see another part of what is there.
+pub(super) enum KeyAction {
+    /// Redraw the same text, possibly at another position.
     Scroll,
-    /// To see the cluster anew.
+    /// Query the cluster and render the status again.
     Refresh,
-    /// To end.
     Quit,
-    /// Nothing: the terminal is gone.
-    Gone,
+    /// Standard input has been closed.
+    Hangup,
 }
 
-/// A terminal that shows the cluster; as before when it is dropped.
+/// The console. Dropping it restores the terminal.
 pub(super) struct Console {
-    /// Nothing where standard input is no terminal.
-    keys: Option<system_libs::terminal::Keys>,
+    /// Keeps the terminal in cbreak mode. It is `None` if standard input is not a terminal.
+    cbreak: Option<system_libs::terminal::Keys>,
     text: String,
-    /// What keys there are, while somebody looks at that.
+    /// The help text, while it is shown in place of the status.
     help: Option<String>,
-    /// The first row that is shown.
+    /// The index of the first visible row.
     top: usize,
-    /// How much of the history of fencing is shown.
-    fencing: u8,
+    /// The level of the fencing history, from 0 to 3, through which the `m` key cycles.
+    fence_history_level: u8,
 }
 
 impl Console {
+    /// Takes over the terminal.
+    ///
     /// # Errors
-    /// Nobody knows a terminal of the kind that the environment says.
-    pub(super) fn open(settings: &Settings) -> Result<Self, String> {
-        system_libs::terminal::kind().map_err(|kind| {
-            format!(
-                "Error opening terminal: {kind}.\n\
-                 Set TERM to your terminal's type, or run crm_mon with --output-as=text."
-            )
-        })?;
-        let keys = system_libs::terminal::Keys::take().ok();
-        print_sequences(ENTER);
+    /// `TERM` is unset or names an unknown terminal type.
+    pub(super) fn open(settings: &Settings) -> Result<Self, UnknownTerminal> {
+        system_libs::terminal::kind()?;
+        let cbreak = system_libs::terminal::Keys::take().ok();
+        print_sequences(ENTER_SCREEN);
         let has = |sections| settings.sections.any(sections);
-        let fencing = match () {
+        let fence_history_level = match () {
             () if settings.sections.all(Sections::FENCING) => 3,
             () if has(Sections::FENCING_SUCCEEDED) => 2,
             () if has(Sections::FENCING) => 1,
             () => 0,
         };
-        Ok(Self { keys, text: String::new(), help: None, top: 0, fencing })
+        Ok(Self { cbreak, text: String::new(), help: None, top: 0, fence_history_level })
     }
 
-    /// Whether somebody can press keys.
     pub(super) fn has_keys(&self) -> bool {
-        self.keys.is_some()
+        self.cbreak.is_some()
     }
 
-    /// Shows a text from where somebody has scrolled to, unless he looks at the keys.
+    /// Replaces the status text and keeps the scroll position. If the help is open, the text
+    /// appears when it is closed.
     pub(super) fn show(&mut self, text: String) {
         self.text = text;
         if self.help.is_none() {
@@ -80,72 +77,74 @@ impl Console {
         }
     }
 
-    /// Shows what is there again, as the terminal is now.
+    /// Redraws the screen at the terminal's current size.
     pub(super) fn draw(&mut self) {
-        let (columns, rows) = system_libs::terminal::size().unwrap_or(SIZE);
-        let lines = lines(self.help.as_ref().unwrap_or(&self.text), columns);
-        print_sequences(&screenful(&lines, &mut self.top, columns, rows));
+        let (columns, rows) = system_libs::terminal::size().unwrap_or(DEFAULT_SIZE);
+        let lines = wrap_text(self.help.as_ref().unwrap_or(&self.text), columns);
+        print_sequences(&render_page(&lines, &mut self.top, columns, rows));
     }
 
-    /// Gives the terminal back to whoever had it, stops this process, and takes the terminal
-    /// again when it goes on.
+    /// Restores the terminal and stops this process, as for Ctrl-Z. When the process continues, it
+    /// takes over the terminal again.
     pub(super) fn pause(&mut self) {
-        let had_keys = self.keys.take().is_some();
-        print_sequences(LEAVE);
+        let had_cbreak = self.cbreak.take().is_some();
+        print_sequences(LEAVE_SCREEN);
         let _ = nix::sys::signal::raise(nix::sys::signal::Signal::SIGSTOP);
-        self.keys = had_keys.then(|| system_libs::terminal::Keys::take().ok()).flatten();
-        print_sequences(ENTER);
+        self.cbreak = had_cbreak.then(|| system_libs::terminal::Keys::take().ok()).flatten();
+        print_sequences(ENTER_SCREEN);
         self.draw();
     }
 
-    /// What the keys that were pressed ask for.
-    pub(super) fn keys(&mut self, settings: &mut Settings) -> Asked {
-        let Some(typed) = typed() else { return Asked::Gone };
-        let asked = typed.into_iter().map(|key| self.key(key, settings));
-        asked.max().unwrap_or(Asked::Scroll)
+    /// Reads and handles the pending keys.
+    pub(super) fn handle_keys(&mut self, settings: &mut Settings) -> KeyAction {
+        let Some(keys) = read_keys() else { return KeyAction::Hangup };
+        let actions = keys.into_iter().map(|key| self.handle_key(key, settings));
+        actions.max().unwrap_or(KeyAction::Scroll)
     }
 
-    fn key(&mut self, key: Key, settings: &mut Settings) -> Asked {
-        let page = system_libs::terminal::size().unwrap_or(SIZE).1.saturating_sub(2).cast_signed();
+    fn handle_key(&mut self, key: Key, settings: &mut Settings) -> KeyAction {
+        let page =
+            system_libs::terminal::size().unwrap_or(DEFAULT_SIZE).1.saturating_sub(2).cast_signed();
         let top = match key {
             Key::Lines(lines) => self.top.saturating_add_signed(lines),
             Key::Pages(pages) => self.top.saturating_add_signed(pages * page),
             Key::Start => 0,
             Key::End => usize::MAX,
-            Key::Char(key) => return self.char(key, settings),
-            Key::Other => return self.char('\n', settings),
+            Key::Char(key) => return self.handle_char(key, settings),
+            Key::Other => return self.handle_char('\n', settings),
         };
         self.top = top;
-        Asked::Scroll
+        KeyAction::Scroll
     }
 
-    fn char(&mut self, key: char, settings: &mut Settings) -> Asked {
-        let is_known = self.choose(key, settings);
-        if key == '?' || is_known && self.help.is_some() {
+    /// `?` opens the help. It stays open while options are toggled, and any other key closes it.
+    fn handle_char(&mut self, key: char, settings: &mut Settings) -> KeyAction {
+        let is_option = self.toggle_option(key, settings);
+        if key == '?' || is_option && self.help.is_some() {
             self.top = if self.help.is_some() { self.top } else { 0 };
-            self.help = Some(self.keys_that_are(settings));
-            return Asked::Scroll;
+            self.help = Some(self.help_text(settings));
+            return KeyAction::Scroll;
         }
         if self.help.take().is_some() {
             self.top = 0;
-            return Asked::Refresh;
+            return KeyAction::Refresh;
         }
-        if key == 'q' { Asked::Quit } else { Asked::Refresh }
+        if key == 'q' { KeyAction::Quit } else { KeyAction::Refresh }
     }
 
-    /// Changes what is shown, as the reference's keys do; whether the key is one of them.
-    fn choose(&mut self, key: char, settings: &mut Settings) -> bool {
+    /// Toggles the display option of a key. Returns false if the key has none.
+    fn toggle_option(&mut self, key: char, settings: &mut Settings) -> bool {
         let (sections, show) = (&mut settings.sections, &mut settings.show);
         match key {
             'm' => {
-                self.fencing = (self.fencing + 1) % 4;
+                self.fence_history_level = (self.fence_history_level + 1) % 4;
                 *sections -= Sections::FENCING;
-                *sections |= match self.fencing {
+                *sections |= match self.fence_history_level {
                     0 => Sections::NONE,
                     1 => Sections::FENCING_FAILED | Sections::FENCING_PENDING,
                     _ => Sections::FENCING,
                 };
-                settings.fencing = self.fencing > 0;
+                settings.fence_history = self.fence_history_level > 0;
             }
             'c' => sections.toggle(Sections::TICKETS),
             'f' => sections.toggle(Sections::FAIL_COUNTS),
@@ -155,11 +154,7 @@ impl Console {
                 settings.timing &= sections.any(Sections::OPERATIONS);
             }
             'r' => show.inactive = !show.inactive,
-            'R' => {
-                let detail = !show.node_ids;
-                (show.node_ids, show.clone_detail, show.implicit) = (detail, detail, detail);
-                (show.feature_sets, show.descriptions) = (detail, detail);
-            }
+            'R' => set_detail(show, !show.node_ids),
             't' => {
                 settings.timing = !settings.timing;
                 if settings.timing {
@@ -176,8 +171,8 @@ impl Console {
         true
     }
 
-    /// What keys there are, with a star where the thing is shown.
-    fn keys_that_are(&self, settings: &Settings) -> String {
+    /// The list of keys, with a star for each option that is on.
+    fn help_text(&self, settings: &Settings) -> String {
         let has = |sections| settings.sections.any(sections);
         let show = settings.show;
         let lines = [
@@ -195,15 +190,15 @@ impl Console {
             ('j', show.pending, "Pending operations"),
         ];
         let mut text = "Press a key to toggle its display option (* means on):\n\n".to_owned();
-        for (key, is_on, what) in lines {
+        for (key, is_on, description) in lines {
             let star = if is_on { '*' } else { ' ' };
-            text.push_str(&format!("{star} {key}: \t{what}\n"));
+            text.push_str(&format!("{star} {key}: \t{description}\n"));
         }
         text.push_str(&format!(
             "{} m: \tFencing history level: 0 none, 1 failed and pending, 2 or 3 all\n\n\
              Press any other key to return to the status display.\n\
              There, the arrow and page keys scroll, and q quits.\n",
-            self.fencing
+            self.fence_history_level
         ));
         text
     }
@@ -211,6 +206,6 @@ impl Console {
 
 impl Drop for Console {
     fn drop(&mut self) {
-        print_sequences(LEAVE);
+        print_sequences(LEAVE_SCREEN);
     }
 }

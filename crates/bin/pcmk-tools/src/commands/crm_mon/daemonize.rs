@@ -1,7 +1,7 @@
-//! `crm_mon --daemonize`: the same program again, without a terminal and left to itself.
+//! `crm_mon --daemonize`: runs the program again as a child that is detached from the terminal.
 //!
-//! Whoever starts it hears whether it runs: the one in the background keeps standard output
-//! until it has written down who it is.
+//! The child keeps a pipe as its standard output until it has written its PID file. The parent
+//! reads the pipe to its end, and takes any text in it for an error message.
 
 use std::io::{Read, Write};
 use std::os::unix::process::CommandExt;
@@ -9,28 +9,38 @@ use std::process::{Command, Stdio};
 
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
-use super::options::{Mode, Settings};
+use super::args::Mode;
+use super::settings::Settings;
 use crate::print::{print, print_error};
 
-/// Tells a process that it is the one in the background.
-pub(super) const BACKGROUND: &str = "SYSTOLE_CRM_MON_BACKGROUND";
+/// The environment variable that marks the child.
+pub(super) const DAEMON_MARKER: &str = "SYSTOLE_CRM_MON_BACKGROUND";
 const NAME: &str = "crm_mon";
 
-/// Goes to the background where that is wanted; the status to end with where this process has
-/// nothing more to do.
-pub(super) fn settle(settings: &Settings, called: &str) -> Option<ExitCode> {
-    if settings.mode != Mode::Background {
+/// Why the daemon cannot claim its PID file. The message is printed to stdout.
+#[derive(Debug, thiserror::Error)]
+enum PidFileError {
+    #[error("crm_mon: already running [pid {pid} in {file}]")]
+    AlreadyRunning { pid: i32, file: String },
+    #[error("Could not lock '{file}' for crm_mon: {} ({errno})", ReturnCode(*.errno).text())]
+    Write { file: String, errno: i32 },
+}
+
+/// Starts the daemon, or in the child completes the detachment. Returns the exit status if this
+/// process has to exit, and `None` if it goes on to monitor the cluster.
+pub(super) fn detach(settings: &Settings, called: &str) -> Option<ExitCode> {
+    if settings.mode != Mode::Daemon {
         return None;
     }
-    if std::env::var_os(BACKGROUND).is_none() {
-        return Some(start(&settings.pid_file, called));
+    if std::env::var_os(DAEMON_MARKER).is_none() {
+        return Some(spawn_daemon(&settings.pid_file, called));
     }
-    // Of its own session, it does not end with the terminal.
+    // In a session of its own, the daemon does not exit with the terminal.
     let _ = nix::unistd::setsid();
-    // Called by another name, it is known by its own.
+    // [`running_pid`] recognizes the daemon by this name, whatever name it was started under.
     let _ = std::fs::write("/proc/self/comm", NAME);
-    if let Err(why) = lock(&settings.pid_file) {
-        print(&why);
+    if let Err(error) = write_pid_file(&settings.pid_file) {
+        print(&format!("{error}\n"));
         return Some(ExitCode::ERROR);
     }
     let null = std::fs::OpenOptions::new().write(true).open("/dev/null");
@@ -40,53 +50,48 @@ pub(super) fn settle(settings: &Settings, called: &str) -> Option<ExitCode> {
     }
 }
 
-/// Starts the one in the background, and waits until it runs.
-fn start(pid_file: &str, called: &str) -> ExitCode {
-    if let Some(pid) = owner(pid_file) {
-        print(&already(pid, pid_file));
+/// Spawns the child, and waits until it has written its PID file or failed.
+fn spawn_daemon(pid_file: &str, called: &str) -> ExitCode {
+    if let Err(error) = check_not_running(pid_file) {
+        print(&format!("{error}\n"));
         return ExitCode::ERROR;
     }
     let program = std::env::current_exe().unwrap_or_else(|_| called.into());
     let mut command = Command::new(program);
-    command.arg0(called).args(std::env::args_os().skip(1)).env(BACKGROUND, "1");
+    command.arg0(called).args(std::env::args_os().skip(1)).env(DAEMON_MARKER, "1");
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = match command.spawn() {
         Ok(child) => child,
-        Err(why) => {
-            print_error(&format!("{NAME}: could not start daemon: {why}\n"));
+        Err(error) => {
+            print_error(&format!("{NAME}: could not start daemon: {error}\n"));
             return ExitCode::OSERR;
         }
     };
-    let mut said = String::new();
-    let heard = child.stdout.take().map(|mut out| out.read_to_string(&mut said));
-    print(&said);
-    if said.is_empty() && matches!(heard, Some(Ok(_))) { ExitCode::OK } else { ExitCode::ERROR }
+    let mut message = String::new();
+    let read = child.stdout.take().map(|mut out| out.read_to_string(&mut message));
+    print(&message);
+    if message.is_empty() && matches!(read, Some(Ok(_))) { ExitCode::OK } else { ExitCode::ERROR }
 }
 
-/// The process that a file names, if that follows a cluster.
-fn owner(file: &str) -> Option<i32> {
+/// The PID in a PID file, if that process exists and is a `crm_mon`.
+fn running_pid(file: &str) -> Option<i32> {
     let pid: i32 = std::fs::read_to_string(file).ok()?.trim().parse().ok()?;
     let name = std::fs::read_to_string(format!("/proc/{pid}/comm")).ok()?;
     (pid > 0 && name.trim() == NAME).then_some(pid)
 }
 
-fn already(pid: i32, file: &str) -> String {
-    format!("{NAME}: already running [pid {pid} in {file}]\n")
+fn check_not_running(file: &str) -> Result<(), PidFileError> {
+    running_pid(file)
+        .map_or(Ok(()), |pid| Err(PidFileError::AlreadyRunning { pid, file: file.into() }))
 }
 
-/// Writes down who follows the cluster, unless somebody does already.
-fn lock(file: &str) -> Result<(), String> {
-    if let Some(pid) = owner(file) {
-        return Err(already(pid, file));
-    }
+/// Writes the PID file, unless another `crm_mon` owns it. A stale file is replaced.
+fn write_pid_file(file: &str) -> Result<(), PidFileError> {
+    check_not_running(file)?;
     let _ = std::fs::remove_file(file);
-    let made = std::fs::OpenOptions::new().write(true).create_new(true).open(file);
-    let written = made.and_then(|mut made| {
-        let text = format!("{:>10}\n", std::process::id());
-        made.write_all(text.as_bytes())
-    });
-    written.map_err(|why| {
-        let code = why.raw_os_error().unwrap_or_default();
-        format!("Could not lock '{file}' for {NAME}: {} ({code})\n", ReturnCode(code).text())
+    let created = std::fs::OpenOptions::new().write(true).create_new(true).open(file);
+    let text = format!("{:>10}\n", std::process::id());
+    created.and_then(|mut created| created.write_all(text.as_bytes())).map_err(|error| {
+        PidFileError::Write { file: file.into(), errno: error.raw_os_error().unwrap_or_default() }
     })
 }

@@ -1,4 +1,4 @@
-//! The program of the administrator that is told of operations and of fencing.
+//! The program of `--external-agent`, which is run for each operation result and fencing event.
 //!
 //! Source: `crm_mon --external-agent` of Pacemaker 2.1.9.
 
@@ -18,65 +18,66 @@ use pcmk_types::ExecStatus;
 use pcmk_types::key::{parse_op_key, parse_transition_key, parse_transition_magic};
 use pcmk_types::ocf::{self, agent_status_text};
 
-use super::daemonize::BACKGROUND;
-use super::options::Settings;
+use super::daemonize::DAEMON_MARKER;
+use super::settings::Settings;
 use crate::print::print_error;
 
-/// The program, and those of it that run.
-pub(super) struct Agent {
+pub(super) struct ExternalAgent {
     program: String,
     recipient: Option<String>,
-    running: Vec<Pid>,
+    children: Vec<Pid>,
 }
 
-/// What it is told.
+/// An event, which the agent receives in `CRM_notify_*` environment variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct News {
+struct Notification {
     node: String,
     rsc: Option<String>,
     task: String,
     target_rc: i32,
     rc: i32,
     status: i32,
-    text: String,
+    description: String,
 }
 
-impl Agent {
+impl ExternalAgent {
     pub(super) fn new(settings: &Settings) -> Option<Self> {
-        let (program, recipient) = (settings.agent.clone()?, settings.recipient.clone());
-        Some(Self { program, recipient, running: Vec::new() })
+        let (program, recipient) =
+            (settings.external_agent.clone()?, settings.external_recipient.clone());
+        Some(Self { program, recipient, children: Vec::new() })
     }
 
-    /// Collects the runs that have ended, so that none stays as a zombie.
+    /// Reaps the children that have exited, so that none remains as a zombie.
     pub(super) fn reap(&mut self) {
-        let runs =
+        let is_alive =
             |pid: &Pid| waitpid(*pid, Some(WaitPidFlag::WNOHANG)) == Ok(WaitStatus::StillAlive);
-        self.running.retain(runs);
+        self.children.retain(is_alive);
     }
 
-    fn tell(&mut self, news: &News) {
+    fn notify(&mut self, event: &Notification) {
         let mut environment: BTreeMap<_, _> =
-            std::env::vars_os().filter(|(name, _)| name != BACKGROUND).collect();
+            std::env::vars_os().filter(|(name, _)| name != DAEMON_MARKER).collect();
         for (name, value) in [
-            ("node", Some(news.node.clone())),
-            ("task", Some(news.task.clone())),
-            ("desc", Some(news.text.clone())),
-            ("rc", Some(news.rc.to_string())),
-            ("target_rc", Some(news.target_rc.to_string())),
-            ("status", Some(news.status.to_string())),
-            ("rsc", news.rsc.clone()),
+            ("node", Some(event.node.clone())),
+            ("task", Some(event.task.clone())),
+            ("desc", Some(event.description.clone())),
+            ("rc", Some(event.rc.to_string())),
+            ("target_rc", Some(event.target_rc.to_string())),
+            ("status", Some(event.status.to_string())),
+            ("rsc", event.rsc.clone()),
             ("recipient", self.recipient.clone()),
         ] {
             environment
                 .extend(value.map(|value| (format!("CRM_notify_{name}").into(), value.into())));
         }
         match self.spawn(&environment) {
-            Ok(pid) => self.running.push(pid),
-            Err(why) => print_error(&format!("crm_mon: {}: {why}\n", self.program)),
+            Ok(pid) => self.children.push(pid),
+            Err(error) => print_error(&format!("crm_mon: {}: {error}\n", self.program)),
         }
     }
 
-    /// Not by `Command`, which hands on the signals that we block: nothing could end the program.
+    /// Uses `posix_spawn` to reset the signal mask. With `std::process::Command`, the child would
+    /// inherit the signals that `crm_mon` blocks, and ignore `SIGTERM`.
     fn spawn(&self, environment: &BTreeMap<OsString, OsString>) -> io::Result<Pid> {
         let mut signals = PosixSpawnAttr::init()?;
         signals.set_sigmask(&SigSet::empty())?;
@@ -84,9 +85,8 @@ impl Agent {
         signals.set_flags(
             PosixSpawnFlags::POSIX_SPAWN_SETSIGMASK | PosixSpawnFlags::POSIX_SPAWN_SETSIGDEF,
         )?;
-        let (mut files, nothing) =
-            (PosixSpawnFileActions::init()?, std::fs::File::open("/dev/null")?);
-        files.add_dup2(nothing.as_raw_fd(), io::stdin().as_raw_fd())?;
+        let (mut files, null) = (PosixSpawnFileActions::init()?, std::fs::File::open("/dev/null")?);
+        files.add_dup2(null.as_raw_fd(), io::stdin().as_raw_fd())?;
         let pairs =
             environment.iter().map(|(name, value)| [name.as_bytes(), value.as_bytes()].join(&b'='));
         let pairs = pairs.map(CString::new).collect::<Result<Vec<_>, _>>()?;
@@ -94,92 +94,93 @@ impl Agent {
         Ok(posix_spawnp(&program, &files, &signals, &[&program], &pairs)?)
     }
 
-    /// Tells of the operations in a change of the CIB.
-    pub(super) fn changed(&mut self, notification: &Document) {
+    /// Runs the agent for each history entry that a CIB diff notification creates or modifies.
+    pub(super) fn on_cib_diff(&mut self, notification: &Document) {
         let patch = pcmk_proto::cib::Incoming(notification.root()).patchset();
         for change in patch.into_iter().flat_map(NodeRef::elements) {
             let path = change.attr("path").unwrap_or_default();
-            let made = match change.attr("operation") {
+            let content = match change.attr("operation") {
                 Some("create") => Some(change),
                 Some("modify") => change.child("change-result"),
                 _ => None,
             };
-            for entry in made.into_iter().flat_map(cib_status::Entry::all_in) {
-                if let Some(news) = news(entry.0, path) {
-                    self.tell(&news);
+            for entry in content.into_iter().flat_map(cib_status::Entry::all_in) {
+                if let Some(event) = operation_notification(entry.0, path) {
+                    self.notify(&event);
                 }
             }
         }
     }
 
-    /// Tells of a fencing.
-    pub(super) fn fenced(&mut self, event: &Document) {
-        if let Some(news) = fencing(event.root()) {
-            self.tell(&news);
+    /// Runs the agent for a notification of the fencer.
+    pub(super) fn on_fencing(&mut self, event: &Document) {
+        if let Some(notification) = fencing_notification(event.root()) {
+            self.notify(&notification);
         }
     }
 }
 
-/// What is told of a fencing: the event's name as the task, and all else in a sentence.
+/// Describes a fencing event. The task is the name of the notification, and the details are in the
+/// description.
 ///
 /// Source: `stonith__event_description()` of Pacemaker 2.1.9.
-fn fencing(event: NodeRef<'_>) -> Option<News> {
-    let told = Incoming(event).fence_event()?;
+fn fencing_notification(event: NodeRef<'_>) -> Option<Notification> {
+    let fence = Incoming(event).fence_event()?;
     let result = Verdict::read(event);
-    let how = match result.status {
+    let outcome = match result.status {
         Some(ExecStatus::Done) if result.is_ok() => "OK",
         Some(ExecStatus::Done) => ExecStatus::Error.text(),
         Some(other) => other.text(),
         None => "UNKNOWN!",
     };
-    let reason = result.reason.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
-    let sentence = format!(
-        "Operation {} of {} by {} for {}@{}: {how}{reason} (ref={})",
-        told.action.unwrap_or(NOTIFY_FENCE),
-        told.target.unwrap_or("no node"),
-        told.executioner.unwrap_or("the cluster"),
-        told.client.unwrap_or("a client"),
-        told.origin.unwrap_or("a node"),
-        told.id.unwrap_or("(none)"),
+    let reason = result.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    let description = format!(
+        "Operation {} of {} by {} for {}@{}: {outcome}{reason} (ref={})",
+        fence.action.unwrap_or(NOTIFY_FENCE),
+        fence.target.unwrap_or("no node"),
+        fence.executioner.unwrap_or("the cluster"),
+        fence.client.unwrap_or("a client"),
+        fence.origin.unwrap_or("a node"),
+        fence.id.unwrap_or("(none)"),
     );
-    Some(News {
-        node: told.target.unwrap_or_default().to_owned(),
+    Some(Notification {
+        node: fence.target.unwrap_or_default().to_owned(),
         rsc: None,
         task: NOTIFY_FENCE.to_owned(),
         target_rc: 0,
         rc: result.legacy_code(),
         status: 0,
-        text: sentence,
+        description,
     })
 }
 
-/// What is told of an entry of the history: nothing of a resource that was found not to
-/// run where that was expected.
-fn news(entry: NodeRef<'_>, path: &str) -> Option<News> {
+/// Describes a history entry. Returns `None` if it is malformed, or if the resource was found
+/// stopped as expected. `path` locates the change in the CIB.
+fn operation_notification(entry: NodeRef<'_>, path: &str) -> Option<Notification> {
     let (status, rc, key) = parse_transition_magic(entry.attr("transition-magic")?)?;
     let (.., target_rc, _) = parse_transition_key(key)?;
     let name = entry.attr("operation_key").or(entry.attr("id"))?;
     let (rsc, task, _) = parse_op_key(name)?;
-    let text = match status {
+    let description = match status {
         ExecStatus::Done if rc == target_rc && rc == ocf::NOT_RUNNING => return None,
         ExecStatus::Done if rc == target_rc => "OK".to_owned(),
         ExecStatus::Done => agent_status_text(rc).to_owned(),
         status => status.text().to_owned(),
     };
-    let node = entry.attr("on_node").or_else(|| state_of(path));
-    Some(News {
+    let node = entry.attr("on_node").or_else(|| node_id_in(path));
+    Some(Notification {
         node: node?.to_owned(),
         rsc: Some(rsc.to_owned()),
         task: task.to_string(),
         target_rc,
         rc,
         status: status.number(),
-        text,
+        description,
     })
 }
 
-/// The node's id in a path like `/cib/status/node_state[@id='1']/lrm`.
-fn state_of(path: &str) -> Option<&str> {
+/// The node ID in a path such as `/cib/status/node_state[@id='1']/lrm`.
+fn node_id_in(path: &str) -> Option<&str> {
     let (_, id) = path.split_once("node_state[@id='")?;
     id.split_once('\'').map(|(id, _)| id)
 }
@@ -198,14 +199,14 @@ mod tests {
             Document::parse(text.as_bytes()).expect("well-formed")
         };
         let path = "/cib/status/node_state[@id='7']/lrm[@id='7']";
-        let told = |magic: &str| news(entry(magic).root(), path);
-        let good = told("0:0;3:1:0:uuid").expect("news");
+        let describe = |magic: &str| operation_notification(entry(magic).root(), path);
+        let good = describe("0:0;3:1:0:uuid").expect("a notification");
         assert_eq!((good.node.as_str(), good.rsc.as_deref()), ("7", Some("db")));
-        assert_eq!((good.task.as_str(), good.text.as_str(), good.rc), ("start", "OK", 0));
-        assert_eq!(told("0:7;3:1:7:uuid"), None, "it does not run, as expected");
-        assert_eq!(told("0:1;3:1:0:uuid").expect("news").text, "error");
-        assert_eq!(told("2:1;3:1:0:uuid").expect("news").text, "Timed Out");
-        assert_eq!(told("nonsense"), None);
+        assert_eq!((good.task.as_str(), good.description.as_str(), good.rc), ("start", "OK", 0));
+        assert_eq!(describe("0:7;3:1:7:uuid"), None, "it does not run, as expected");
+        assert_eq!(describe("0:1;3:1:0:uuid").expect("a notification").description, "error");
+        assert_eq!(describe("2:1;3:1:0:uuid").expect("a notification").description, "Timed Out");
+        assert_eq!(describe("nonsense"), None);
     }
     #[test]
     fn fencings_are_told_in_a_sentence() {
@@ -217,12 +218,17 @@ mod tests {
             );
             Document::parse(text.as_bytes()).expect("well-formed")
         };
-        let good = fencing(event("rc-code='0' op-status='0'").root()).expect("news");
+        let good = fencing_notification(event("rc-code='0' op-status='0'").root())
+            .expect("a notification");
         assert_eq!((good.node.as_str(), good.task.as_str(), good.rc), ("n2", "st_notify_fence", 0));
-        assert_eq!(good.text, "Operation reboot of n2 by n1 for admin.7@n3: OK (ref=a-b)");
+        assert_eq!(good.description, "Operation reboot of n2 by n1 for admin.7@n3: OK (ref=a-b)");
         let bad = event("rc-code='1' op-status='10' exit-reason='no device'");
-        let bad = fencing(bad.root()).expect("news");
-        assert!(bad.text.contains(": No fence device (no device) (ref="), "{}", bad.text);
+        let bad = fencing_notification(bad.root()).expect("a notification");
+        assert!(
+            bad.description.contains(": No fence device (no device) (ref="),
+            "{}",
+            bad.description
+        );
         assert_eq!(bad.rc, -19);
     }
 }

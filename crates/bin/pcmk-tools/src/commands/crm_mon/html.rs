@@ -1,8 +1,10 @@
-//! The page that `crm_mon` makes of a cluster.
+//! The HTML page around the status.
 
 use status::Entry;
 
-/// The colours of what a page says.
+use super::args::Args;
+
+/// The built-in style sheet.
 const STYLE: &str = "\
 .bold { font-weight: bold }
 .online { color: green }
@@ -18,33 +20,45 @@ const STYLE: &str = "\
 .rsc-ok { color: green }
 .warning { color: red; font-weight: bold }";
 
-/// What is said of a page beside its content.
+/// Everything that precedes the page's body.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Head {
+pub(super) struct PageHeader {
     pub(super) title: String,
-    /// After so many seconds a browser loads it again.
+    /// The interval at which a browser reloads the page.
     pub(super) refresh_s: Option<u32>,
     pub(super) stylesheet: Option<String>,
-    /// It goes to a web server, which wants headers.
+    /// Whether to print the HTTP header that a CGI program must send.
     pub(super) is_cgi: bool,
 }
 
-/// A whole page; `errors` stand at its end.
-pub(super) fn page(head: &Head, entries: &[Entry], errors: &[String]) -> String {
+impl PageHeader {
+    /// The header that the HTML options request, without a reload interval.
+    pub(super) fn from_args(args: &Args<'_>) -> Self {
+        Self {
+            title: args.html_title.unwrap_or("Cluster Status").to_owned(),
+            refresh_s: None,
+            stylesheet: args.html_stylesheet.map(str::to_owned),
+            is_cgi: args.html_cgi || args.web_cgi,
+        }
+    }
+}
+
+/// A complete page, with `errors` listed at its end.
+pub(super) fn page(header: &PageHeader, entries: &[Entry], errors: &[String]) -> String {
     let mut text = String::new();
-    if head.is_cgi {
+    if header.is_cgi {
         text.push_str("Content-Type: text/html\n\n");
     }
     text.push_str("<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n");
-    text.push_str(&format!("<title>{}</title>\n", ha_xml::Escape::Markup.apply(&head.title)));
+    text.push_str(&format!("<title>{}</title>\n", ha_xml::Escape::Markup.apply(&header.title)));
     text.push_str("<meta charset=\"utf-8\">\n");
-    if let Some(seconds) = head.refresh_s {
+    if let Some(seconds) = header.refresh_s {
         text.push_str(&format!("<meta http-equiv=\"refresh\" content=\"{seconds}\">\n"));
     }
     text.push_str(&format!("<style>{STYLE}</style>\n"));
-    if let Some(address) = &head.stylesheet {
-        let address = ha_xml::Escape::Markup.apply(address).replace('"', "&quot;");
-        text.push_str(&format!("<link rel=\"stylesheet\" href=\"{address}\">\n"));
+    if let Some(uri) = &header.stylesheet {
+        let uri = ha_xml::Escape::Markup.apply(uri).replace('"', "&quot;");
+        text.push_str(&format!("<link rel=\"stylesheet\" href=\"{uri}\">\n"));
     }
     text.push_str("</head>\n");
     text.push_str(&body(entries, errors));
@@ -52,11 +66,11 @@ pub(super) fn page(head: &Head, entries: &[Entry], errors: &[String]) -> String 
     text
 }
 
-/// As libxml2 lays it out: what stands alone in an element has no line of its own.
+/// Lays out the body as libxml2 does: an only child is on the same line as its parent.
 fn body(entries: &[Entry], errors: &[String]) -> String {
     let list: Vec<String> = errors
         .iter()
-        .map(|why| format!("<li>{}</li>", ha_xml::Escape::Markup.apply(why)))
+        .map(|error| format!("<li>{}</li>", ha_xml::Escape::Markup.apply(error)))
         .collect();
     let list = match &list[..] {
         [] => String::new(),

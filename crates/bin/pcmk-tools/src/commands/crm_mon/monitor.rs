@@ -1,5 +1,5 @@
-//! A cluster that is followed: shown anew when something changes, for as long as
-//! somebody looks.
+//! The event loop of the console, `--interval` and `--daemonize`. It updates the status when the
+//! cluster changes, and reconnects when the connection is lost.
 
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
@@ -12,41 +12,33 @@ use pcmk_proto::cib::DIFF_NOTIFY;
 use pcmk_proto::fencer::{NOTIFY_FENCE, NOTIFY_HISTORY};
 use pcmk_types::codes::ExitCode;
 
-use super::external_agent::Agent;
-use super::console::{Asked, Console};
-use super::connection::{Cluster, Unreachable};
-use super::options::{Format, Settings};
-use super::{Screen, daemonize};
+use super::args::Format;
+use super::connection::Connection;
+use super::console::{Console, KeyAction};
+use super::daemonize;
+use super::error::{ConnectError, StatusError};
+use super::external_agent::ExternalAgent;
+use super::printer::Printer;
+use super::settings::Settings;
 
-/// After a change the cluster is shown within this time, so that a burst is one change.
-const SETTLE: Duration = Duration::from_secs(2);
-/// So many changes are shown at once whatever the time.
-const MANY: u32 = 10;
+/// How long an update may be delayed, so that a burst of changes causes only one.
+const UPDATE_DELAY: Duration = Duration::from_secs(2);
+/// After this many changes, the status is updated without a delay.
+const MAX_DELAYED_CHANGES: u32 = 10;
 
-/// Follows the cluster until somebody ends it.
-pub(super) fn follow(settings: &mut Settings, screen: &mut Screen, called: &str) -> ExitCode {
-    if let Some(code) = daemonize::settle(settings, called) {
+/// Monitors the cluster until a signal or the user ends the tool.
+pub(super) fn run(settings: &mut Settings, printer: &Printer, called: &str) -> ExitCode {
+    if let Some(code) = daemonize::detach(settings, called) {
         return code;
     }
-    let signals = match signals() {
-        Ok(signals) => signals,
-        Err(why) => {
-            let why = format!("crm_mon: cannot set up signal handling: {why}");
-            return screen.fail(ExitCode::OSERR, &[why]);
-        }
-    };
-    let console = (settings.format == Format::Console).then(|| Console::open(settings));
-    let console = match console.transpose() {
-        Ok(console) => console,
-        Err(why) => return screen.fail(ExitCode::ERROR, &[why]),
-    };
-    let mut follower =
-        Follower { agent: Agent::new(settings), settings, screen, console, signals, ended: None };
-    follower.run()
+    // The console is closed before an error is printed, so that the error stays on the screen.
+    let result = Monitor::new(settings, printer).and_then(|mut monitor| monitor.run());
+    result.unwrap_or_else(|error| printer.print_failure(&error))
 }
 
-fn signals() -> nix::Result<SignalFd> {
-    let mut wanted = SigSet::empty();
+/// Blocks the signals that the event loop handles, and returns a descriptor that receives them.
+fn block_signals() -> nix::Result<SignalFd> {
+    let mut mask = SigSet::empty();
     for signal in [
         Signal::SIGINT,
         Signal::SIGTERM,
@@ -55,140 +47,147 @@ fn signals() -> nix::Result<SignalFd> {
         Signal::SIGWINCH,
         Signal::SIGCHLD,
     ] {
-        wanted.add(signal);
+        mask.add(signal);
     }
-    wanted.thread_block()?;
-    SignalFd::with_flags(&wanted, SfdFlags::SFD_CLOEXEC | SfdFlags::SFD_NONBLOCK)
+    mask.thread_block()?;
+    SignalFd::with_flags(&mask, SfdFlags::SFD_CLOEXEC | SfdFlags::SFD_NONBLOCK)
 }
 
-/// What happened while it was waited.
+/// The descriptors that are readable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Happened {
+struct Readiness {
     signal: bool,
     key: bool,
     cib: bool,
     fencer: bool,
 }
 
-struct Follower<'a> {
+struct Monitor<'a> {
     settings: &'a mut Settings,
-    screen: &'a mut Screen,
+    printer: &'a Printer,
     console: Option<Console>,
-    agent: Option<Agent>,
+    agent: Option<ExternalAgent>,
     signals: SignalFd,
-    /// It is to end, with this status.
-    ended: Option<ExitCode>,
+    /// The exit status, once the event loop has to end.
+    exit_code: Option<ExitCode>,
 }
 
-impl Follower<'_> {
-    fn run(&mut self) -> ExitCode {
-        let mut why = "Waiting for initial connection";
+impl<'a> Monitor<'a> {
+    fn new(settings: &'a mut Settings, printer: &'a Printer) -> Result<Self, StatusError> {
+        let signals = block_signals().map_err(StatusError::Signals)?;
+        let console = (settings.format == Format::Console).then(|| Console::open(settings));
+        let (console, agent) = (console.transpose()?, ExternalAgent::new(settings));
+        Ok(Self { settings, printer, console, agent, signals, exit_code: None })
+    }
+
+    /// Connects and reconnects until the tool has to exit, or a retry cannot succeed.
+    fn run(&mut self) -> Result<ExitCode, StatusError> {
+        let mut reason = "Waiting for initial connection";
         loop {
-            match Cluster::connect(self.settings) {
-                Ok(mut cluster) => {
-                    if self.subscribe(&mut cluster) {
-                        self.watch(&mut cluster);
+            match Connection::open(self.settings) {
+                Ok(mut connection) => {
+                    if self.subscribe(&mut connection) {
+                        self.watch(&mut connection);
                     }
-                    if self.ended.is_none() {
-                        self.tell("Not connected to CIB: Connection to the cluster lost");
+                    if self.exit_code.is_none() {
+                        self.show_disconnected(
+                            "Not connected to CIB: Connection to the cluster lost",
+                        );
                     }
-                    why = "Latest connection attempt failed";
                 }
-                Err(Unreachable::Remote(failure)) if failure.is_temporary() => {
-                    self.tell(&format!("Not connected to CIB: {why} ({failure})"));
-                    why = "Latest connection attempt failed";
+                Err(ConnectError::Remote(failure)) if failure.is_temporary() => {
+                    self.show_disconnected(&format!("Not connected to CIB: {reason} ({failure})"));
                 }
-                Err(broken @ (Unreachable::Broken(_) | Unreachable::Remote(_))) => {
-                    self.console = None;
-                    let (code, why) = broken.told();
-                    return self.screen.fail(code, &[why]);
-                }
-                Err(Unreachable::Down(_, launcher)) => {
+                Err(error @ ConnectError::Remote(_)) => return Err(error.into()),
+                Err(ConnectError::Local { launcher, .. }) => {
                     let state = launcher.map(|state| format!(" ({})", state.sentence()));
                     let state = state.unwrap_or_default();
-                    self.tell(&format!("Not connected to CIB: {why}{state}"));
-                    why = "Latest connection attempt failed";
+                    self.show_disconnected(&format!("Not connected to CIB: {reason}{state}"));
                 }
             }
-            let again = Duration::from_millis(u64::from(self.settings.interval_ms.max(100)));
-            let end = Instant::now() + again;
-            while self.ended.is_none() && Instant::now() < end {
-                let happened = self.wait(None, end.saturating_duration_since(Instant::now()));
-                self.answer(happened);
+            reason = "Latest connection attempt failed";
+            let retry_delay = Duration::from_millis(u64::from(self.settings.interval_ms.max(100)));
+            let retry_at = Instant::now() + retry_delay;
+            while self.exit_code.is_none() && Instant::now() < retry_at {
+                let ready = self.wait(None, retry_at.saturating_duration_since(Instant::now()));
+                self.handle_input(ready);
             }
-            if let Some(code) = self.ended {
-                return code;
+            if let Some(code) = self.exit_code {
+                return Ok(code);
             }
         }
     }
 
-    /// Says something where the cluster would be shown.
-    fn tell(&mut self, text: &str) {
+    /// Shows a message in place of the status.
+    fn show_disconnected(&mut self, text: &str) {
         match &mut self.console {
             Some(console) => console.show(format!("{text}\n")),
-            None => self.screen.disconnected(text),
+            None => self.printer.print_disconnected(text),
         }
     }
 
-    fn subscribe(&self, cluster: &mut Cluster) -> bool {
-        self.follow_fencer(cluster);
-        cluster.cib.notify(DIFF_NOTIFY, true).is_ok()
+    /// Subscribes to the daemons' notifications. Returns whether the CIB manager has accepted that.
+    fn subscribe(&self, connection: &mut Connection) -> bool {
+        self.subscribe_fencer(connection);
+        connection.cib.notify(DIFF_NOTIFY, true).is_ok()
     }
 
-    fn follow_fencer(&self, cluster: &mut Cluster) {
-        if let Some(fencer) = &mut cluster.fencer {
-            let what = match self.settings.watches_fencing {
+    fn subscribe_fencer(&self, connection: &mut Connection) {
+        if let Some(fencer) = &mut connection.fencer {
+            let topic = match self.settings.watch_fencing {
                 true => NOTIFY_FENCE,
                 false => NOTIFY_HISTORY,
             };
-            // Without notifications the history is as old as the last change of the CIB.
-            let _ = fencer.follow(what);
+            // If this fails, the history is still updated with each change of the CIB.
+            let _ = fencer.follow(topic);
         }
     }
 
-    /// Shows the cluster whenever it has changed, until the connection ends.
-    fn watch(&mut self, cluster: &mut Cluster) {
+    /// Updates the status after each change, until the connection is lost or the tool has to exit.
+    fn watch(&mut self, connection: &mut Connection) {
         let interval = Duration::from_millis(u64::from(self.settings.interval_ms));
-        let (mut shown, mut changes) = (None::<Instant>, 0);
+        let (mut last_update, mut changes) = (None::<Instant>, 0);
         let mut due = Some(Instant::now());
-        while self.ended.is_none() {
+        while self.exit_code.is_none() {
             if due.is_some_and(|due| due <= Instant::now()) {
-                if !self.show(cluster) {
+                if !self.update(connection) {
                     return;
                 }
-                (shown, changes, due) = (Some(Instant::now()), 0, None);
+                (last_update, changes, due) = (Some(Instant::now()), 0, None);
             }
             let wait = due.map_or(Duration::from_secs(3600), |due| {
                 due.saturating_duration_since(Instant::now())
             });
-            let happened = self.wait(Some(&*cluster), wait);
-            if self.answer(happened) {
+            let ready = self.wait(Some(&*connection), wait);
+            if self.handle_input(ready) {
                 due = Some(Instant::now());
             }
             let before = changes;
-            if happened.cib && !self.changes(cluster, &mut changes) {
+            if ready.cib && !self.read_cib_diffs(connection, &mut changes) {
                 return;
             }
-            if happened.fencer && !self.fencings(cluster, &mut changes) {
-                cluster.fencer = None;
+            if ready.fencer && !self.read_fencer_event(connection, &mut changes) {
+                connection.fencer = None;
             }
             if changes > before {
-                let is_long_ago = shown.is_none_or(|shown| shown.elapsed() > interval);
-                let now = is_long_ago || changes >= MANY;
-                let soon = Instant::now() + if now { Duration::ZERO } else { SETTLE };
-                due = Some(due.map_or(soon, |due| due.min(soon)));
+                let is_stale =
+                    last_update.is_none_or(|last_update| last_update.elapsed() > interval);
+                let is_urgent = is_stale || changes >= MAX_DELAYED_CHANGES;
+                let deadline =
+                    Instant::now() + if is_urgent { Duration::ZERO } else { UPDATE_DELAY };
+                due = Some(due.map_or(deadline, |due| due.min(deadline)));
             }
         }
     }
 
-    /// Takes the CIB's notifications that are there; whether the connection lives.
-    fn changes(&mut self, cluster: &mut Cluster, count: &mut u32) -> bool {
+    /// Reads and counts the pending CIB notifications. Returns false if the connection is lost.
+    fn read_cib_diffs(&mut self, connection: &mut Connection, count: &mut u32) -> bool {
         loop {
-            match cluster.cib.notification(Duration::ZERO) {
-                Ok(news) => {
+            match connection.cib.notification(Duration::ZERO) {
+                Ok(notification) => {
                     *count += 1;
                     if let Some(agent) = &mut self.agent {
-                        agent.changed(&news);
+                        agent.on_cib_diff(&notification);
                     }
                 }
                 Err(pcmk_client::cib::Error::TimedOut) => return true,
@@ -197,14 +196,15 @@ impl Follower<'_> {
         }
     }
 
-    fn fencings(&mut self, cluster: &mut Cluster, count: &mut u32) -> bool {
-        let Some(fencer) = &mut cluster.fencer else { return true };
+    /// Reads and counts one notification of the fencer. Returns false if the connection is lost.
+    fn read_fencer_event(&mut self, connection: &mut Connection, count: &mut u32) -> bool {
+        let Some(fencer) = &mut connection.fencer else { return true };
         match fencer.event() {
             Ok(event) => {
                 *count += 1;
-                let agent = self.agent.as_mut().filter(|_| self.settings.watches_fencing);
+                let agent = self.agent.as_mut().filter(|_| self.settings.watch_fencing);
                 if let Some(agent) = agent {
-                    agent.fenced(&event);
+                    agent.on_fencing(&event);
                 }
                 true
             }
@@ -212,67 +212,68 @@ impl Follower<'_> {
         }
     }
 
-    /// Shows the cluster; whether it could be asked.
-    fn show(&mut self, cluster: &mut Cluster) -> bool {
-        cluster.ask_launcher();
-        if cluster.ask_fencer(self.settings) {
-            self.follow_fencer(cluster);
+    /// Queries the cluster and shows its status. Returns false if the CIB query has failed.
+    fn update(&mut self, connection: &mut Connection) -> bool {
+        connection.refresh_launcher();
+        if connection.connect_fencer(self.settings) {
+            self.subscribe_fencer(connection);
         }
-        let Ok(seen) = cluster.look() else { return false };
+        let Ok(snapshot) = connection.snapshot() else { return false };
         match &mut self.console {
             None => {
                 if self.settings.format != Format::None {
-                    self.screen.show(self.settings, seen);
+                    self.printer.print_status(self.settings, snapshot);
                 }
             }
-            Some(console) => console.show(self.screen.text(self.settings, seen)),
+            Some(console) => console.show(self.printer.console_text(self.settings, snapshot)),
         }
         true
     }
 
-    /// Waits for something to happen, at most so long.
-    fn wait(&mut self, cluster: Option<&Cluster>, most: Duration) -> Happened {
+    /// Waits until a descriptor is readable, or for `timeout`.
+    fn wait(&mut self, connection: Option<&Connection>, timeout: Duration) -> Readiness {
         let stdin = std::io::stdin();
         let input = |fd| PollFd::new(fd, PollFlags::POLLIN);
-        let cib = cluster.map(|cluster| cluster.cib.fd());
-        let fencer = cluster.and_then(|cluster| Some(cluster.fencer.as_ref()?.fd()));
+        let cib = connection.map(|connection| connection.cib.fd());
+        let fencer = connection.and_then(|connection| Some(connection.fencer.as_ref()?.fd()));
         let keys: Option<BorrowedFd<'_>> =
             self.console.as_ref().filter(|console| console.has_keys()).map(|_| stdin.as_fd());
         let sources = [Some(self.signals.as_fd()), keys, cib, fencer];
         let mut fds: Vec<PollFd<'_>> = sources.iter().flatten().copied().map(input).collect();
-        let most = PollTimeout::try_from(most).unwrap_or(PollTimeout::MAX);
-        if poll(&mut fds, most).is_err() {
-            return Happened::default();
+        let timeout = PollTimeout::try_from(timeout).unwrap_or(PollTimeout::MAX);
+        if poll(&mut fds, timeout).is_err() {
+            return Readiness::default();
         }
-        let mut ready = fds.iter().map(|fd| fd.any().unwrap_or(false));
+        let mut results = fds.iter().map(|fd| fd.any().unwrap_or(false));
+        // `fds` has an entry only for each source that exists.
         let mut next =
-            |source: &Option<BorrowedFd<'_>>| source.is_some() && ready.next().unwrap_or(false);
+            |source: &Option<BorrowedFd<'_>>| source.is_some() && results.next().unwrap_or(false);
         let [signal, key, cib, fencer] = [0, 1, 2, 3].map(|at| next(&sources[at]));
-        Happened { signal, key, cib, fencer }
+        Readiness { signal, key, cib, fencer }
     }
 
-    /// Answers signals and keys; whether the cluster is to be shown anew.
-    fn answer(&mut self, happened: Happened) -> bool {
-        if happened.signal {
+    /// Handles signals and keys. Returns whether the status has to be updated.
+    fn handle_input(&mut self, ready: Readiness) -> bool {
+        if ready.signal {
             while let Ok(Some(signal)) = self.signals.read_signal() {
                 let number = i32::try_from(signal.ssi_signo).unwrap_or(0);
                 match Signal::try_from(number) {
                     Ok(Signal::SIGWINCH) => self.console.iter_mut().for_each(Console::draw),
-                    Ok(Signal::SIGCHLD) => self.agent.iter_mut().for_each(Agent::reap),
+                    Ok(Signal::SIGCHLD) => self.agent.iter_mut().for_each(ExternalAgent::reap),
                     Ok(Signal::SIGTSTP) => match &mut self.console {
                         Some(console) => console.pause(),
                         None => drop(nix::sys::signal::raise(Signal::SIGSTOP)),
                     },
-                    _ => self.ended = Some(ExitCode::OK),
+                    _ => self.exit_code = Some(ExitCode::OK),
                 }
             }
         }
-        let Some(console) = self.console.as_mut().filter(|_| happened.key) else { return false };
-        match console.keys(self.settings) {
-            Asked::Refresh => return true,
-            Asked::Scroll => console.draw(),
-            Asked::Quit => self.ended = Some(ExitCode::OK),
-            Asked::Gone => self.ended = Some(ExitCode::IOERR),
+        let Some(console) = self.console.as_mut().filter(|_| ready.key) else { return false };
+        match console.handle_keys(self.settings) {
+            KeyAction::Refresh => return true,
+            KeyAction::Scroll => console.draw(),
+            KeyAction::Quit => self.exit_code = Some(ExitCode::OK),
+            KeyAction::Hangup => self.exit_code = Some(ExitCode::IOERR),
         }
         false
     }

@@ -1,5 +1,5 @@
-//! The file that a cluster is shown in: web servers and monitoring software read it at any moment,
-//! and find the whole of it.
+//! The file of `--output-to`. It is replaced atomically where possible, because web servers and
+//! monitoring software may read it at any moment.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -7,18 +7,16 @@ use std::os::unix::fs::{MetadataExt, fchown};
 
 use crate::output::Target;
 
-/// A file that takes the place of another when it is whole.
+/// A replacement of a file's content that has not been committed yet.
 struct Replacement<'a> {
     name: &'a str,
-    /// Nothing where the other one is written itself.
-    new: Option<String>,
+    /// The temporary file, or `None` if the file is overwritten in place.
+    temporary: Option<String>,
 }
 
-/// Makes sure that a file is there and can be written, and leaves what is in it.
-///
-/// # Errors
-/// It cannot.
-pub(super) fn check(name: &str) -> io::Result<()> {
+/// Checks that a file can be written. A missing one is created, and an existing one keeps its
+/// content.
+pub(super) fn check_writable(name: &str) -> io::Result<()> {
     OpenOptions::new().append(true).create(true).open(name).map(drop)
 }
 
@@ -28,56 +26,52 @@ pub(super) fn check(name: &str) -> io::Result<()> {
 /// The file cannot be opened, written or replaced.
 pub(super) fn replace(name: &str, text: &str) -> io::Result<()> {
     let (replacement, file) = Replacement::open(name)?;
-    if let Err(why) = Target::File(file).write(text) {
-        if let Some(new) = &replacement.new {
-            let _ = std::fs::remove_file(new);
+    if let Err(error) = Target::File(file).write(text) {
+        if let Some(temporary) = &replacement.temporary {
+            let _ = std::fs::remove_file(temporary);
         }
-        return Err(why);
+        return Err(error);
     }
-    replacement.settle()
+    replacement.commit()
 }
 
 impl<'a> Replacement<'a> {
-    /// A new file beside the one of this name, with its owner and mode. What is no plain file, or
-    /// where there may be no other one beside it, is written in its place.
-    ///
-    /// # Errors
-    /// It cannot be written.
+    /// Opens a temporary file next to `name`. If that is not possible, this truncates `name`
+    /// itself.
     fn open(name: &'a str) -> io::Result<(Self, File)> {
-        if let Ok((new, file)) = beside(name) {
-            return Ok((Self { name, new: Some(new) }, file));
+        if let Ok((temporary, file)) = create_temporary(name) {
+            return Ok((Self { name, temporary: Some(temporary) }, file));
         }
-        File::create(name).map(|file| (Self { name, new: None }, file))
+        File::create(name).map(|file| (Self { name, temporary: None }, file))
     }
 
-    /// Puts it in the place of the other.
-    ///
-    /// # Errors
-    /// The other one cannot be replaced; it is as it was.
-    fn settle(self) -> io::Result<()> {
-        let Some(new) = self.new else { return Ok(()) };
-        let moved = std::fs::rename(&new, self.name);
-        if moved.is_err() {
-            let _ = std::fs::remove_file(&new);
+    /// Renames the temporary file. If that fails, the old file keeps its content.
+    fn commit(self) -> io::Result<()> {
+        let Some(temporary) = self.temporary else { return Ok(()) };
+        let renamed = std::fs::rename(&temporary, self.name);
+        if renamed.is_err() {
+            let _ = std::fs::remove_file(&temporary);
         }
-        moved
+        renamed
     }
 }
 
-fn beside(name: &str) -> io::Result<(String, File)> {
+/// Creates `NAME.PID` with the owner and mode of `name`. This refuses links and special files,
+/// because a rename would destroy them.
+fn create_temporary(name: &str) -> io::Result<(String, File)> {
     let old = std::fs::symlink_metadata(name)?;
     if !old.is_file() || old.nlink() > 1 {
         return Err(io::ErrorKind::Unsupported.into());
     }
-    let new = format!("{name}.{}", std::process::id());
-    let file = OpenOptions::new().write(true).create_new(true).open(&new)?;
-    let same = fchown(&file, Some(old.uid()), Some(old.gid()))
+    let temporary = format!("{name}.{}", std::process::id());
+    let file = OpenOptions::new().write(true).create_new(true).open(&temporary)?;
+    let copied = fchown(&file, Some(old.uid()), Some(old.gid()))
         .and_then(|()| file.set_permissions(old.permissions()));
-    match same {
-        Ok(()) => Ok((new, file)),
-        Err(why) => {
-            let _ = std::fs::remove_file(&new);
-            Err(why)
+    match copied {
+        Ok(()) => Ok((temporary, file)),
+        Err(error) => {
+            let _ = std::fs::remove_file(&temporary);
+            Err(error)
         }
     }
 }
@@ -91,28 +85,28 @@ mod tests {
 
     #[test]
     fn who_reads_finds_a_whole_file() {
-        let folder = std::env::temp_dir().join(format!("crm-mon-file-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).expect("a folder");
-        let path = folder.join("page.html");
+        let directory = std::env::temp_dir().join(format!("crm-mon-file-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).expect("a directory");
+        let path = directory.join("page.html");
         let name = path.to_str().expect("a name");
         let read = || std::fs::read_to_string(name).expect("there");
         std::fs::write(name, "old").expect("written");
         std::fs::set_permissions(name, PermissionsExt::from_mode(0o640)).expect("a mode");
-        check(name).expect("it can be written");
+        check_writable(name).expect("it can be written");
         let (page, mut file) = Replacement::open(name).expect("a file");
         file.write_all(b"new").expect("written");
         assert_eq!(read(), "old");
-        page.settle().expect("replaced");
+        page.commit().expect("replaced");
         assert_eq!(read(), "new");
         assert_eq!(std::fs::metadata(name).expect("there").mode() & 0o777, 0o640);
-        // A link stays one.
-        let link = folder.join("link");
+        // A symbolic link is written through, and not replaced.
+        let link = directory.join("link");
         std::os::unix::fs::symlink(name, &link).expect("a link");
         let (page, mut file) = Replacement::open(link.to_str().expect("a name")).expect("a file");
         file.write_all(b"newer").expect("written");
-        page.settle().expect("nothing to do");
+        page.commit().expect("nothing to do");
         assert_eq!(read(), "newer");
-        assert_eq!(std::fs::read_dir(&folder).expect("there").count(), 2);
-        std::fs::remove_dir_all(&folder).expect("gone");
+        assert_eq!(std::fs::read_dir(&directory).expect("there").count(), 2);
+        std::fs::remove_dir_all(&directory).expect("gone");
     }
 }

@@ -1,79 +1,69 @@
-//! What is known of a cluster at a moment, and how it is shown.
+//! Turns a snapshot of the cluster into text, HTML or XML.
 
-use ha_xml::Document;
+use ha_xml::{Document, Element};
 use pcmk_types::codes::ExitCode;
 use sched_model::{Cluster, Role, View};
 use scheduler::Plan;
 use status::{Ban, Entry, FenceEvent, Launcher, Report, Sections, health_line, reduce_fencing};
 
-use super::options::{Format, Refusal, Settings};
-use super::html::{Head, page};
-use crate::commands::crm_simulate::usable;
+use super::args::Format;
+use super::error::StatusError;
+use super::html::{PageHeader, page};
+use super::settings::Settings;
+use crate::commands::crm_simulate::upgrade_and_validate;
 use crate::reports::tell;
 use crate::times::CLOCK;
 use crate::{explain, resources};
-use ha_xml::Element;
 
-/// What is known of a cluster at a moment.
-pub(super) struct Seen {
+/// The data from which one status is rendered.
+pub(super) struct Snapshot {
     pub(super) cib: Document,
-    /// A file is shown as upstream shows it, without the planner.
+    /// Whether the planner's corrections and holds apply. A file is shown as upstream shows it,
+    /// without them.
     pub(super) is_live: bool,
-    /// Nothing where a file is looked at.
+    /// The state of `pacemakerd`, or `None` for a file or a remote CIB.
     pub(super) launcher: Option<Launcher>,
-    /// This node's name.
-    pub(super) here: Option<String>,
-    /// The history of fencing, where it is wanted.
-    pub(super) fencing: Option<Result<Vec<FenceEvent>, ExitCode>>,
+    pub(super) local_node: Option<String>,
+    /// The fencer's reply, if the history was requested.
+    pub(super) fence_history: Option<Result<Vec<FenceEvent>, ExitCode>>,
 }
 
-/// A cluster as it is shown.
-pub(super) enum Shown {
-    /// For people.
+/// The status in one of the output formats.
+pub(super) enum Rendered {
     Text(String),
-    /// A page.
-    Page(String),
-    /// For programs.
-    Elements(Vec<Element>),
-    /// In one line, and whether it is well.
-    Line(String, bool),
+    Html(String),
+    Xml(Vec<Element>),
+    SimpleStatus { line: String, is_healthy: bool },
 }
 
-/// Shows a cluster.
-///
-/// # Errors
-/// The CIB is of no use.
-pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown, Refusal> {
-    let here = crate::times::here();
-    let cib = usable("crm_mon", seen.cib, None)?;
+/// Renders the status in the format of `settings`. Errors in the CIB are logged as `-V` requests.
+pub(super) fn render(
+    settings: &Settings,
+    header: &PageHeader,
+    snapshot: Snapshot,
+) -> Result<Rendered, StatusError> {
+    let clock = crate::times::here();
+    let cib = upgrade_and_validate("crm_mon", snapshot.cib, None)?;
     let view =
-        View { now: here.epoch_s, utc_offset_s: here.utc_offset_s, ..crate::sched_view::base() };
-    let observed = seen.is_live.then(|| planner::observed(&cib, view));
-    let cluster = Cluster::unpack_at(observed.as_ref().unwrap_or(&cib), view);
-    let mut cluster = cluster.map_err(|why| (ExitCode::CONFIG, format!("crm_mon: {why}")))?;
+        View { now: clock.epoch_s, utc_offset_s: clock.utc_offset_s, ..crate::sched_view::base() };
+    let observed = snapshot.is_live.then(|| planner::observed(&cib, view));
+    let cluster = Cluster::unpack_at(observed.as_ref().unwrap_or(&cib), view)?;
     if settings.format != Format::Console {
         tell(&cluster.reports, settings.verbosity);
     }
-    if settings.format == Format::Line {
-        let (line, is_well) = health_line(&cluster);
-        return Ok(Shown::Line(line, is_well));
+    if settings.format == Format::SimpleStatus {
+        let (line, is_healthy) = health_line(&cluster);
+        return Ok(Rendered::SimpleStatus { line, is_healthy });
     }
-    let explanation = settings.explains.then(|| explain::of_cib(&cib, view, &explain::Asked::Idle));
-    let explanation = explanation.transpose().map_err(|why| (ExitCode::CONFIG, why))?.flatten();
-    let (why, why_xml) = explanation.unzip();
-    let shows_holds = seen.is_live && settings.sections.any(Sections::RESOURCES);
+    let explained = settings.explain.then(|| explain::of_cib(&cib, view, &explain::Asked::Idle));
+    let explained = explained.transpose().map_err(|error| StatusError::Explain(error.into()))?;
+    let (explanation, explanation_xml) = explained.flatten().unzip();
+    let shows_holds = snapshot.is_live && settings.sections.any(Sections::RESOURCES);
     let holds = || shows_holds.then(|| explain::holds(&cib, view))?;
     let instances = cluster.count_instances();
-    let mut bans = Vec::new();
-    if settings.sections.any(Sections::BANS | Sections::TICKETS) {
-        // What tickets and constraints say changes what is shown of resources, too.
-        let plan = Plan::check(cluster);
-        bans = banned(&plan);
-        cluster = plan.into_cluster();
-    }
+    let (mut cluster, bans) = apply_constraints(cluster, settings.sections);
     status::include_offline_members(&mut cluster);
-    let mut fencing = seen.fencing;
-    let is_xml = matches!(settings.format, Format::Xml | Format::OldXml);
+    let mut fencing = snapshot.fence_history;
     let is_reduced =
         settings.format == Format::Console && !settings.sections.all(Sections::FENCING);
     if let Some(Ok(history)) = fencing.as_mut().filter(|_| is_reduced) {
@@ -89,38 +79,51 @@ pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown
         bans,
         ban_prefix: &settings.ban_prefix,
         fencing,
-        launcher: seen.launcher,
-        here: seen.here.as_deref(),
-        now: here.epoch_s,
+        launcher: snapshot.launcher,
+        here: snapshot.local_node.as_deref(),
+        now: clock.epoch_s,
         clock: CLOCK,
     };
     Ok(match settings.format {
-        _ if is_xml => {
+        Format::Xml | Format::LegacyXml => {
             let elements = report.xml(&mut cluster);
-            Shown::Elements(elements.into_iter().chain(why_xml).collect())
+            Rendered::Xml(elements.into_iter().chain(explanation_xml).collect())
         }
         Format::Html => {
             let mut entries = report.html(&mut cluster);
-            entries.extend(holds().into_iter().chain(why));
-            Shown::Page(page(head, &entries, &[]))
+            entries.extend(holds().into_iter().chain(explanation));
+            Rendered::Html(page(header, &entries, &[]))
         }
         _ => {
             let mut text = String::new();
             let mut entries = report.text(&mut cluster);
-            entries.extend(holds().into_iter().chain(why).flat_map(|list| [Entry::Blank, list]));
+            entries.extend(
+                holds().into_iter().chain(explanation).flat_map(|list| [Entry::Blank, list]),
+            );
             entries.iter().for_each(|entry| entry.write(0, &mut text));
-            Shown::Text(text)
+            Rendered::Text(text)
         }
     })
 }
 
-/// What constraints say against resources on nodes.
-fn banned(plan: &Plan) -> Vec<Ban> {
+/// Applies the constraints and tickets if a section needs them, and returns the bans. That also
+/// changes how resources are shown.
+fn apply_constraints(cluster: Cluster, sections: Sections) -> (Cluster, Vec<Ban>) {
+    if !sections.any(Sections::BANS | Sections::TICKETS) {
+        return (cluster, Vec::new());
+    }
+    let plan = Plan::check(cluster);
+    let bans = bans_of(&plan);
+    (plan.into_cluster(), bans)
+}
+
+/// The location constraints with a negative score, one for each node.
+fn bans_of(plan: &Plan) -> Vec<Ban> {
     let locations = plan.configured_locations();
     let bans = locations.flat_map(|location| {
-        // The reference puts each node before those that it has found.
-        let against = location.nodes.iter().rev().filter(|(_, score)| *score < 0);
-        against.map(move |(node, score)| Ban {
+        // Upstream prepends each node to a constraint's list, so the order is reversed.
+        let negative = location.nodes.iter().rev().filter(|(_, score)| *score < 0);
+        negative.map(move |(node, score)| Ban {
             constraint: location.id.to_owned(),
             rsc: location.rsc,
             node: *node,

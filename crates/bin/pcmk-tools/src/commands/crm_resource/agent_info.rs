@@ -1,26 +1,24 @@
-//! Which agents there are, and what one says of itself.
+//! Lists the resource agents that are installed on this node, and prints their metadata.
 
-use pcmk_types::codes::ExitCode;
-
-use super::agent::environment;
-use super::{End, installed};
-use crate::output::Output;
 use ha_xml::Element;
 
-pub(super) fn standards(output: &mut Output) -> Result<ExitCode, End> {
-    let all = installed().standards();
+use super::agent::base_environment;
+use super::error::CommandError;
+use super::units::installed_agents;
+use crate::output::Output;
+
+pub(super) fn list_standards(output: &mut Output) {
+    let all = installed_agents().standards();
     let list = Element::new("list").with("name", "standards").with("count", all.len().to_string());
     all.iter().for_each(|name| output.line(name));
     output.element(all.iter().fold(list, |list, name| list.child(Element::new("item").text(name))));
-    Ok(ExitCode::OK)
 }
 
-/// Providers of OCF agents, or of one agent.
-pub(super) fn providers(output: &mut Output, agent: Option<&str>) -> Result<ExitCode, End> {
-    let all = installed().providers(agent);
+/// Lists the providers of all OCF agents, or of one agent.
+pub(super) fn list_providers(output: &mut Output, agent: Option<&str>) -> Result<(), CommandError> {
+    let all = installed_agents().providers(agent);
     if all.is_empty() {
-        let of = agent.map(|agent| format!(" for {agent}")).unwrap_or_default();
-        return Err(End::failed(ExitCode::NOSUCH, format!("No OCF providers found{of}")));
+        return Err(CommandError::NoProviders { agent: agent.map(Into::into) });
     }
     let list = match agent {
         Some(agent) => Element::new("providers").with("for", agent),
@@ -29,20 +27,19 @@ pub(super) fn providers(output: &mut Output, agent: Option<&str>) -> Result<Exit
     all.iter().for_each(|name| output.line(name));
     let child = |list: Element, name: &String| list.child(Element::new("provider").text(name));
     output.element(all.iter().fold(list, child));
-    Ok(ExitCode::OK)
+    Ok(())
 }
 
-/// `STD[:PROV]`
-pub(super) fn agents(output: &mut Output, spec: &str) -> Result<ExitCode, End> {
+/// Lists the agents that match `STANDARD[:PROVIDER]`.
+pub(super) fn list_agents(output: &mut Output, spec: &str) -> Result<(), CommandError> {
     let (standard, provider) = match spec.split_once(':') {
         Some((standard, provider)) => (standard, Some(provider)),
         None => (spec, None),
     };
-    let all = installed().agents(standard, provider);
+    let all = installed_agents().agents(standard, provider);
     if all.is_empty() {
-        let of = provider.map(|name| format!(" and provider '{name}'")).unwrap_or_default();
-        let text = format!("No agents found for standard '{standard}'{of}");
-        return Err(End::failed(ExitCode::ERROR, text));
+        let (standard, provider) = (standard.into(), provider.map(Into::into));
+        return Err(CommandError::NoAgents { standard, provider });
     }
     let mut list = Element::new("agents").with("standard", standard);
     if let Some(provider) = provider {
@@ -51,33 +48,28 @@ pub(super) fn agents(output: &mut Output, spec: &str) -> Result<ExitCode, End> {
     all.iter().for_each(|name| output.line(name));
     let child = |list: Element, name: &String| list.child(Element::new("agent").text(name));
     output.element(all.iter().fold(list, child));
-    Ok(ExitCode::OK)
+    Ok(())
 }
 
-/// `STD[:PROV]:AGENT`
-pub(super) fn metadata(output: &mut Output, spec: &str) -> Result<ExitCode, End> {
-    let Some((standard, provider, agent)) = parse(spec) else {
-        let text = format!("'{spec}' is not a valid agent specification");
-        return Err(End::failed(ExitCode::NOSUCH, text));
+/// Prints the metadata of the agent `STANDARD[:PROVIDER]:AGENT`.
+pub(super) fn show_metadata(output: &mut Output, spec: &str) -> Result<(), CommandError> {
+    let Some((standard, provider, agent)) = parse_spec(spec) else {
+        return Err(CommandError::InvalidAgentSpec { spec: spec.into() });
     };
-    match installed().metadata(standard, provider, agent, &environment(output.format())) {
+    match installed_agents().metadata(standard, provider, agent, &base_environment(output.format()))
+    {
         Some(text) => {
             output.text(&text);
             output.element(Element::new("metadata").cdata(&text));
-            Ok(ExitCode::OK)
+            Ok(())
         }
-        None => {
-            let why = pcmk_types::codes::ReturnCode(ENXIO).text();
-            let text = format!("Metadata query for {spec} failed: {why}");
-            Err(End::failed(ExitCode::NOSUCH, text))
-        }
+        None => Err(CommandError::NoMetadata { spec: spec.into() }),
     }
 }
 
-const ENXIO: i32 = 6;
-
-/// Standard, provider and agent; OCF agents alone have a provider, and must.
-fn parse(spec: &str) -> Option<(&str, Option<&str>, &str)> {
+/// Splits a specification into standard, provider and agent. An OCF agent must have a provider, and
+/// no other agent has one.
+fn parse_spec(spec: &str) -> Option<(&str, Option<&str>, &str)> {
     let (standard, rest) = spec.split_once(':')?;
     let has_provider = standard.eq_ignore_ascii_case("ocf");
     let (provider, agent) = match has_provider {
@@ -90,15 +82,15 @@ fn parse(spec: &str) -> Option<(&str, Option<&str>, &str)> {
 
 #[cfg(test)]
 mod tests {
-    use super::parse;
+    use super::parse_spec;
 
     #[test]
     fn specifications() {
-        assert_eq!(parse("ocf:a:b"), Some(("ocf", Some("a"), "b")));
-        assert_eq!(parse("lsb:b"), Some(("lsb", None, "b")));
-        assert_eq!(parse("systemd:a:b"), Some(("systemd", None, "a:b")));
+        assert_eq!(parse_spec("ocf:a:b"), Some(("ocf", Some("a"), "b")));
+        assert_eq!(parse_spec("lsb:b"), Some(("lsb", None, "b")));
+        assert_eq!(parse_spec("systemd:a:b"), Some(("systemd", None, "a:b")));
         for bad in ["", "ocf", "ocf:", "ocf:b", "ocf::b", "ocf:a:", ":a:b", ":b", "lsb:"] {
-            assert_eq!(parse(bad), None, "{bad}");
+            assert_eq!(parse_spec(bad), None, "{bad}");
         }
     }
 }

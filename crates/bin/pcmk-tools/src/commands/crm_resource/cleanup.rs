@@ -1,4 +1,5 @@
-//! What the daemons are to forget of resources: failures, or all that was done.
+//! `--cleanup`, `--refresh` and `--fail`, which send requests to the controller and the attribute
+//! manager.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -8,10 +9,10 @@ use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::key::clone_strip;
 use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
 
-use super::End;
-use super::options::Asked;
-use super::why::check;
-use super::session::Scene;
+use super::args::Args;
+use super::error::{CommandError, EINVAL, ENODEV, ENOTCONN, ENXIO, EOPNOTSUPP};
+use super::session::{Session, TOOL};
+use super::why::print_checks;
 use crate::cib_source::Place;
 use crate::controller::{Controller, Wanted};
 use crate::daemons::clear_failures;
@@ -19,62 +20,85 @@ use crate::output::Output;
 use crate::resources::{BaseName, find};
 use crate::tables::Table;
 
-const TOOL: &str = "crm_resource";
-/// How long the controller may be silent.
-const SILENCE: Duration = Duration::from_secs(60);
-const ENXIO: ReturnCode = ReturnCode(6);
-const ENODEV: ReturnCode = ReturnCode(19);
-const EINVAL: ReturnCode = ReturnCode(22);
-const EOPNOTSUPP: ReturnCode = ReturnCode(95);
-const ENOTCONN: ReturnCode = ReturnCode(107);
+/// How long to wait for all replies of the controller.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What is cleaned, and with whom.
+/// What is cleared together with the fail counts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    /// The history of the resources that have failed.
+    Failures,
+    /// The history of all selected resources.
+    AllHistory,
+}
+
+/// A request to the controller about one resource on one node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Request {
+    DeleteHistory,
+    Fail,
+}
+
+impl Request {
+    /// The request's name in the controller's protocol.
+    fn task(self) -> &'static str {
+        match self {
+            Self::DeleteHistory => "lrm_delete",
+            Self::Fail => "lrm_fail",
+        }
+    }
+}
+
 struct Cleaner<'a> {
     cluster: &'a Cluster,
-    asked: &'a Asked,
-    /// Nothing where a file is worked on: then nothing is done.
+    args: &'a Args,
+    /// `None` if `CIB_file` is set. The command is then a dry run.
     controller: Option<Controller>,
     output: &'a mut Output,
 }
 
 impl<'a> Cleaner<'a> {
-    fn new(scene: &'a Scene, asked: &'a Asked, output: &'a mut Output) -> Result<Self, End> {
+    fn new(
+        session: &'a Session,
+        args: &'a Args,
+        output: &'a mut Output,
+    ) -> Result<Self, CommandError> {
         let controller = match Place::without_shadow() {
             Place::File(_) => None,
-            Place::Live => Some(Controller::connect(TOOL).map_err(|code| {
-                let why = format!("Error connecting to the controller: {}", code.text());
-                End::failed(code.exit(), why)
-            })?),
+            Place::Live => {
+                Some(Controller::connect(TOOL).map_err(CommandError::ConnectController)?)
+            }
         };
-        Ok(Self { cluster: &scene.cluster, asked, controller, output })
+        Ok(Self { cluster: &session.cluster, args, controller, output })
     }
 
-    /// Waits for all answers of the controller.
-    fn wait(&mut self) -> Result<ExitCode, End> {
-        let Some(controller) = &mut self.controller else { return Ok(ExitCode::OK) };
+    /// Waits until the controller has replied to all requests.
+    fn wait_for_replies(&mut self) -> Result<(), CommandError> {
+        let Some(controller) = &mut self.controller else { return Ok(()) };
         let count = controller.expected;
         if count == 0 {
-            return Ok(ExitCode::OK);
+            return Ok(());
         }
         let replies = if count == 1 { "reply" } else { "replies" };
         self.output.info(&format!("Waiting for {count} {replies} from the controller"));
-        let end = Instant::now() + SILENCE;
+        let deadline = Instant::now() + REPLY_TIMEOUT;
         while controller.expected > 0 {
-            match controller.answer(end) {
+            match controller.answer(deadline) {
                 Ok(()) if controller.expected == 0 => self.output.info("... got reply (done)"),
                 Ok(()) => self.output.info("... got reply"),
                 Err(ExitCode::TIMEOUT) => {
-                    let seconds = SILENCE.as_secs();
-                    let why = format!("Aborting because no messages received in {seconds} seconds");
-                    return Err(End::failed(ExitCode::TIMEOUT, why));
+                    return Err(CommandError::ControllerTimeout {
+                        seconds: REPLY_TIMEOUT.as_secs(),
+                    });
                 }
-                Err(code) => return Err(End::code(code)),
+                Err(code) => return Err(CommandError::Failed(code)),
             }
         }
-        Ok(ExitCode::OK)
+        Ok(())
     }
 
-    /// The node that has the connection to a remote one, or the node itself.
+    /// The cluster node whose controller handles requests for `node`. For a remote node that is its
+    /// connection host, and `None` if the connection is not active.
     fn router(&self, node: NodeIdx) -> Option<NodeIdx> {
         match self.cluster[node].connection {
             Some(connection) if self.cluster[node].is_remote() => {
@@ -84,8 +108,9 @@ impl<'a> Cleaner<'a> {
         }
     }
 
-    /// Asks the controller for an operation of a resource on a node.
-    fn operate(&mut self, task: &'static str, id: &str, node: NodeIdx) -> Result<(), ReturnCode> {
+    /// Sends a request about a primitive on a node to the controller. If the node is offline, the
+    /// history is deleted only from the CIB.
+    fn send(&mut self, request: Request, id: &str, node: NodeIdx) -> Result<(), ReturnCode> {
         let cluster = self.cluster;
         let Some(rsc) = find(cluster, id, BaseName::Nothing) else {
             self.output.error(&format!("Resource {id} not found"));
@@ -102,20 +127,20 @@ impl<'a> Cleaner<'a> {
         };
         let host = &*cluster[node].name;
         let online = cluster[node].online;
-        if !online && task == "lrm_fail" {
+        if !online && request == Request::Fail {
             self.output.error(&format!("Node {host} is not online"));
             return Err(ENOTCONN);
         }
         let router = if online { self.router(node) } else { Some(node) };
         let Some(router) = router else {
-            let what = "No cluster connection to Pacemaker Remote node";
-            self.output.error(&format!("{what} {host} detected"));
+            let error = CommandError::NoRemoteConnection { node: host.into() };
+            self.output.error(&error.to_string());
             return Err(ENOTCONN);
         };
         let Some(controller) = &mut self.controller else { return Ok(()) };
         let long_id = resource.history_name.as_ref().map(|_| &*resource.id);
         controller.operate(Wanted {
-            task,
+            task: request.task(),
             node: host,
             router: &cluster[router].name,
             cib_only: !online,
@@ -127,17 +152,23 @@ impl<'a> Cleaner<'a> {
         })
     }
 
-    /// Forgets of a resource, and of all that is in it, what was done or what failed.
-    fn clean(&mut self, rsc: RscIdx, node: Option<NodeIdx>, all: bool) -> Result<(), ReturnCode> {
+    /// Clears the fail counts and the history of a resource, or of each primitive in it. Without
+    /// `node`, this is done on each online node that may have a history of it.
+    fn clean(
+        &mut self,
+        rsc: RscIdx,
+        node: Option<NodeIdx>,
+        scope: Scope,
+    ) -> Result<(), ReturnCode> {
         let cluster = self.cluster;
         if !cluster[rsc].children.is_empty() {
             let children = &cluster[rsc].children;
-            return children.iter().try_for_each(|child| self.clean(*child, node, all));
+            return children.iter().try_for_each(|child| self.clean(*child, node, scope));
         }
         let Some(node) = node else {
-            let nodes = self.known_on(rsc);
+            let nodes = self.candidate_nodes(rsc);
             let mut online = nodes.into_iter().filter(|node| cluster[*node].online);
-            return online.try_for_each(|node| self.clean(rsc, Some(node), all));
+            return online.try_for_each(|node| self.clean(rsc, Some(node), scope));
         };
         let (id, host) = (&cluster[rsc].id, &cluster[node].name);
         if !cluster[node].discovery_enabled {
@@ -154,13 +185,13 @@ impl<'a> Cleaner<'a> {
         let name = cluster[rsc].history_name.as_deref().unwrap_or(id);
         let is_unique = cluster[rsc].is(RscFlags::UNIQUE);
         let name = if is_unique { name } else { clone_strip(name) };
-        self.forget_failures(Some(node), Some(name), !all).inspect_err(|code| {
-            let why = code.text();
-            self.output.error(&format!("Unable to clean up {id} failures on {host}: {why}"));
+        self.clear_fail_counts(Some(node), Some(name), scope).inspect_err(|code| {
+            let reason = code.text();
+            self.output.error(&format!("Unable to clean up {id} failures on {host}: {reason}"));
         })?;
-        let cleaned = match all {
-            true => self.operate("lrm_delete", id, node),
-            false => self.clean_failed(Some(rsc), node),
+        let cleaned = match scope {
+            Scope::AllHistory => self.send(Request::DeleteHistory, id, node),
+            Scope::Failures => self.delete_failed_history(Some(rsc), node),
         };
         match cleaned {
             Ok(()) => self.output.info(&format!("Cleaned up {id} on {host}")),
@@ -172,56 +203,66 @@ impl<'a> Cleaner<'a> {
         cleaned
     }
 
-    /// Where something may be known of a resource.
-    fn known_on(&self, rsc: RscIdx) -> Vec<NodeIdx> {
+    /// The nodes that have a history of a resource. If there are none, it is all nodes with
+    /// `--force`, and otherwise those on which the resource may have been probed.
+    fn candidate_nodes(&self, rsc: RscIdx) -> Vec<NodeIdx> {
         let resource = &self.cluster[rsc];
         if !resource.known_on.is_empty() {
-            return self.as_kept(resource.known_on.iter());
+            return self.in_upstream_order(resource.known_on.iter());
         }
-        if self.asked.force {
+        if self.args.force {
             return self.cluster.node_order.clone();
         }
-        let only_good = resource.exclusive_discovery;
+        let skips_banned = resource.exclusive_discovery;
         let allowed = resource.allowed.iter();
-        let allowed = allowed.filter(|(_, entry)| !only_good || entry.score >= 0);
-        self.as_kept(allowed.map(|(node, _)| node))
+        let allowed = allowed.filter(|(_, entry)| !skips_banned || entry.score >= 0);
+        self.in_upstream_order(allowed.map(|(node, _)| node))
     }
 
-    /// Nodes in the order in which the reference takes them out of its tables.
-    fn as_kept(&self, nodes: impl Iterator<Item = NodeIdx>) -> Vec<NodeIdx> {
-        let mut kept = Table::default();
-        nodes.for_each(|node| kept.insert(&self.cluster[node].id, node));
-        let mut nodes: Vec<NodeIdx> = kept.iter().map(|(_, node)| *node).collect();
+    /// Sorts nodes as upstream lists them from its hash table, which decides the order of the
+    /// output.
+    fn in_upstream_order(&self, nodes: impl Iterator<Item = NodeIdx>) -> Vec<NodeIdx> {
+        let mut table = Table::default();
+        nodes.for_each(|node| table.insert(&self.cluster[node].id, node));
+        let mut nodes: Vec<NodeIdx> = table.iter().map(|(_, node)| *node).collect();
         nodes.reverse();
         nodes
     }
 
-    fn forget_failures(
+    /// Has the attribute manager clear fail counts. `None` selects all nodes or all resources.
+    /// `--operation` and `--interval` apply only to [`Scope::Failures`].
+    fn clear_fail_counts(
         &self,
         node: Option<NodeIdx>,
         rsc: Option<&str>,
-        of_operation: bool,
+        scope: Scope,
     ) -> Result<(), ReturnCode> {
-        let given = |value: &'a Option<String>| value.as_deref().filter(|_| of_operation);
+        let given =
+            |value: &'a Option<String>| value.as_deref().filter(|_| scope == Scope::Failures);
         let failures = Failures {
             node: node.map(|node| &*self.cluster[node].name),
             is_remote: node.is_some_and(|node| self.cluster[node].is_remote()),
             rsc,
-            operation: given(&self.asked.operation),
-            interval: given(&self.asked.interval),
+            operation: given(&self.args.operation),
+            interval: given(&self.args.interval),
         };
         clear_failures(TOOL, failures)
     }
 
-    /// Forgets the history of resources that failed on a node, or of one that did.
-    fn clean_failed(&mut self, rsc: Option<RscIdx>, node: NodeIdx) -> Result<(), ReturnCode> {
+    /// Deletes the history of the resources that have failed on a node, or only of `rsc`.
+    /// `--operation` and `--interval` limit the failures that count.
+    fn delete_failed_history(
+        &mut self,
+        rsc: Option<RscIdx>,
+        node: NodeIdx,
+    ) -> Result<(), ReturnCode> {
         let cluster = self.cluster;
-        let interval_ms = pcmk_types::interval::interval_ms_or_zero(self.asked.interval.as_deref());
+        let interval_ms = pcmk_types::interval::interval_ms_or_zero(self.args.interval.as_deref());
         let failed = cluster.failed.iter().filter(|failed| {
             let entry = &failed.entry;
             let is_rsc =
                 rsc.is_none_or(|rsc| find(cluster, &failed.rsc, BaseName::Anonymous) == Some(rsc));
-            let is_operation = self.asked.operation.as_ref().is_none_or(|operation| {
+            let is_operation = self.args.operation.as_ref().is_none_or(|operation| {
                 entry
                     .task
                     .as_ref()
@@ -231,102 +272,116 @@ impl<'a> Cleaner<'a> {
             is_rsc && is_operation && failed.node.eq_ignore_ascii_case(&cluster[node].name)
         });
         let failed: BTreeSet<&str> = failed.map(|failed| &*failed.rsc).collect();
-        failed.into_iter().try_for_each(|id| self.operate("lrm_delete", id, node))
+        failed.into_iter().try_for_each(|id| self.send(Request::DeleteHistory, id, node))
     }
 }
 
-/// `--cleanup`: failures are forgotten, with the history of what failed.
-pub(super) fn cleanup(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode, End> {
-    let mut cleaner = Cleaner::new(scene, asked, output)?;
-    if let Some(rsc) = scene.rsc {
-        return one(&mut cleaner, rsc, scene.node, false);
+/// `--cleanup`: clears fail counts, and the history of the resources that have failed.
+pub(super) fn cleanup(
+    session: &Session,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let mut cleaner = Cleaner::new(session, args, output)?;
+    if let Some(rsc) = session.rsc {
+        return clean_resource(&mut cleaner, rsc, session.node, Scope::Failures);
     }
-    let cluster = &scene.cluster;
-    let place = scene.node.map_or("all nodes".to_owned(), |node| cluster[node].name.to_string());
+    let cluster = &session.cluster;
+    let location =
+        session.node.map_or("all nodes".to_owned(), |node| cluster[node].name.to_string());
     if cleaner.controller.is_none() {
-        let text = format!("Dry run: skipping clean-up of {place} due to CIB_file");
+        let text = format!("Dry run: skipping clean-up of {location} due to CIB_file");
         cleaner.output.info(&text);
-        return Ok(ExitCode::OK);
+        return Ok(());
     }
-    let refused = |code: ReturnCode| End::code(code.exit());
-    if let Err(code) = cleaner.forget_failures(scene.node, None, true) {
-        let text = format!("Unable to clean up all failures on {place}: {}", code.text());
+    if let Err(code) = cleaner.clear_fail_counts(session.node, None, Scope::Failures) {
+        let text = format!("Unable to clean up all failures on {location}: {}", code.text());
         cleaner.output.error(&text);
-        return Err(refused(code));
+        return Err(code.into());
     }
-    let nodes = scene.node.map_or_else(|| cluster.node_order.clone(), |node| vec![node]);
-    if let Err(code) = nodes.into_iter().try_for_each(|node| cleaner.clean_failed(None, node)) {
-        let why = code.text();
-        let text =
-            format!("Cleaned all resource failures on {place}, but unable to clean history: {why}");
+    let nodes = session.node.map_or_else(|| cluster.node_order.clone(), |node| vec![node]);
+    if let Err(code) =
+        nodes.into_iter().try_for_each(|node| cleaner.delete_failed_history(None, node))
+    {
+        let reason = code.text();
+        let text = format!(
+            "Cleaned all resource failures on {location}, but unable to clean history: {reason}"
+        );
         cleaner.output.error(&text);
-        return Err(refused(code));
+        return Err(code.into());
     }
-    cleaner.output.info(&format!("Cleaned up all resources on {place}"));
-    cleaner.wait()
+    cleaner.output.info(&format!("Cleaned up all resources on {location}"));
+    cleaner.wait_for_replies()
 }
 
-/// Cleans one resource, and what it is in unless `--force` is given.
-fn one(
+/// Cleans the top-level parent of a resource, or with `--force` only the resource itself.
+fn clean_resource(
     cleaner: &mut Cleaner<'_>,
     rsc: RscIdx,
     node: Option<NodeIdx>,
-    all: bool,
-) -> Result<ExitCode, End> {
-    let rsc = if cleaner.asked.force { rsc } else { cleaner.cluster.uber_parent(rsc) };
+    scope: Scope,
+) -> Result<(), CommandError> {
+    let rsc = if cleaner.args.force { rsc } else { cleaner.cluster.uber_parent(rsc) };
     // The cause has been printed. Pacemaker 2.1.9 exits with 0 here although the failure remains.
-    cleaner.clean(rsc, node, all).map_err(|code| End::code(code.exit()))?;
-    if !cleaner.asked.quiet {
-        let checked = check(cleaner.cluster, rsc, node, cleaner.output);
+    cleaner.clean(rsc, node, scope)?;
+    if !cleaner.args.quiet {
+        let checked = print_checks(cleaner.cluster, rsc, node, cleaner.output);
         cleaner.output.element(checked);
     }
-    cleaner.wait()
+    cleaner.wait_for_replies()
 }
 
-/// `--refresh`: all that was done is forgotten, and resources are looked for anew.
-pub(super) fn refresh(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode, End> {
-    let mut cleaner = Cleaner::new(scene, asked, output)?;
-    if let Some(rsc) = scene.rsc {
-        return one(&mut cleaner, rsc, scene.node, true);
+/// `--refresh`: clears fail counts and all history, so that the cluster probes the resources again.
+pub(super) fn refresh(
+    session: &Session,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let mut cleaner = Cleaner::new(session, args, output)?;
+    if let Some(rsc) = session.rsc {
+        return clean_resource(&mut cleaner, rsc, session.node, Scope::AllHistory);
     }
-    let cluster = &scene.cluster;
-    let host = scene.node.map(|node| &*cluster[node].name);
-    let router = match scene.node {
+    let cluster = &session.cluster;
+    let host = session.node.map(|node| &*cluster[node].name);
+    let router = match session.node {
         None => None,
         Some(node) => Some(cleaner.router(node).ok_or_else(|| {
-            let host = &cluster[node].name;
-            let why = format!("No cluster connection to Pacemaker Remote node {host} detected");
-            End::failed(ENXIO.exit(), why)
+            CommandError::NoRemoteConnection { node: cluster[node].name.to_string() }
         })?),
     };
     if cleaner.controller.is_none() {
-        let place = host.unwrap_or("all nodes");
-        let text = format!("Dry run: skipping clean-up of {place} due to CIB_file");
+        let location = host.unwrap_or("all nodes");
+        let text = format!("Dry run: skipping clean-up of {location} due to CIB_file");
         cleaner.output.info(&text);
-        return Ok(ExitCode::OK);
+        return Ok(());
     }
-    let cleared = cleaner.forget_failures(scene.node, None, false);
+    let cleared = cleaner.clear_fail_counts(session.node, None, Scope::AllHistory);
     let router = router.map(|router| &*cluster[router].name);
     if let Some(controller) = &mut cleaner.controller {
-        controller.reprobe(host, router).map_err(|code| End::code(code.exit()))?;
+        controller.reprobe(host, router)?;
     }
-    cleaner.wait()?;
-    cleared.map(|()| ExitCode::OK).map_err(|code| End::code(code.exit()))
+    cleaner.wait_for_replies()?;
+    // A failure to clear the fail counts does not prevent the probes, but it fails the command.
+    Ok(cleared?)
 }
 
-/// `--fail`
-pub(super) fn fail(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode, End> {
-    let mut cleaner = Cleaner::new(scene, asked, output)?;
-    let id = asked.resource.as_deref().unwrap_or_default();
-    let node = scene.node.ok_or_else(|| End::code(ENODEV.exit()))?;
+/// `--fail`: has the controller report a failure of the resource on the node.
+pub(super) fn fail(
+    session: &Session,
+    id: &str,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let mut cleaner = Cleaner::new(session, args, output)?;
+    let node = session.node.ok_or(ENODEV)?;
     if cleaner.controller.is_none() {
-        if !scene.cluster.feature_set.has_tools_of_3_0_1() {
-            return Err(End::code(ENOTCONN.exit()));
+        if !session.cluster.feature_set.has_tools_of_3_0_1() {
+            return Err(ENOTCONN.into());
         }
-        let host = &scene.cluster[node].name;
+        let host = &session.cluster[node].name;
         cleaner.output.error(&format!("Dry run: skipping fail of {id} on {host} due to CIB_file"));
-        return Ok(ExitCode::OK);
+        return Ok(());
     }
-    cleaner.operate("lrm_fail", id, node).map_err(|code| End::code(code.exit()))?;
-    cleaner.wait()
+    cleaner.send(Request::Fail, id, node)?;
+    cleaner.wait_for_replies()
 }

@@ -1,103 +1,100 @@
-//! Constraints that move resources, keep them from nodes, and are removed again.
+//! `--move`, `--ban` and `--clear`, which create and remove the location constraints whose IDs
+//! begin with `cli-prefer-` and `cli-ban-`.
 
 use std::collections::BTreeSet;
 
 use ha_xml::{Document, EditError, NodeId, NodeRef};
-use pcmk_types::codes::{ExitCode, ReturnCode};
-use pcmk_types::time::{Duration, Here, Style, Time};
+use pcmk_types::codes::ReturnCode;
+use pcmk_types::time::{Duration, Style, Time};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 use schema::Version;
 
-use super::End;
-use super::options::Asked;
-use super::session::{Scene, forgiving, query};
+use super::args::Args;
+use super::error::{CommandError, EINVAL, UsageError};
+use super::session::{Session, ignore_missing, query_cib};
 use crate::cib_source::CibSource;
 use crate::output::Output;
 
-const EINVAL: ReturnCode = ReturnCode(22);
 const CONSTRAINTS: &str = "constraints";
 
-fn refused(code: ReturnCode) -> End {
-    End::code(code.exit())
-}
-
-/// What a constraint of a tool says.
+/// The content of a constraint that `--move` or `--ban` creates.
 #[derive(Clone, Copy, Debug)]
-struct Wish<'a> {
+struct Location<'a> {
     rsc: &'a str,
     node: &'a str,
-    /// About the promoted role alone.
+    /// Whether the constraint applies only to the promoted role.
     promoted: bool,
-    /// When it ends.
+    /// The expiry time in ISO 8601 format.
     until: Option<&'a str>,
 }
 
-/// `--move`
-pub(super) fn move_away_or_to(
-    scene: &mut Scene,
-    asked: &Asked,
+/// `--move`: moves a resource to `--node`, or away from its current node.
+pub(super) fn relocate(
+    session: &mut Session,
+    name: &str,
+    args: &Args,
     output: &mut Output,
-) -> Result<ExitCode, End> {
-    match scene.node {
-        None => ban_current(scene, asked, output),
-        Some(node) => move_to(scene, asked, node, output),
+) -> Result<(), CommandError> {
+    match session.node {
+        None => ban_current(session, name, args, output),
+        Some(node) => move_to(session, name, args, node, output),
     }
 }
 
-/// `--ban`
-pub(super) fn ban(scene: &mut Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode, End> {
-    let Some(node) = scene.node else { return ban_current(scene, asked, output) };
-    let name = asked.resource.clone().unwrap_or_default();
-    let host = scene.cluster[node].name.to_string();
-    ban_from(scene, asked, (&name, &host), asked.promoted, output)
+/// `--ban`: bans a resource from `--node`, or from its current node.
+pub(super) fn ban(
+    session: &mut Session,
+    name: &str,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let Some(node) = session.node else { return ban_current(session, name, args, output) };
+    let host = session.cluster[node].name.to_string();
+    ban_from(session, args, (name, &host), args.promoted, output)
 }
 
-/// Keeps a resource from the one node that it is on, or is promoted on.
-fn ban_current(scene: &mut Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode, End> {
-    let rsc = scene.resource()?;
-    let cluster = &scene.cluster;
-    let name = asked.resource.clone().unwrap_or_default();
+/// Bans a resource from the only node on which it is active, or else on which it is promoted.
+fn ban_current(
+    session: &mut Session,
+    name: &str,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let rsc = session.resource()?;
+    let cluster = &session.cluster;
     let active = cluster.active_count(rsc);
     let node = if active == 1 {
         cluster.current_node(rsc)
     } else if cluster[rsc].is(RscFlags::PROMOTABLE) {
-        let promoted = promoted_in(cluster, rsc);
+        let promoted = promoted_instances(cluster, rsc);
         if promoted.len() != 1 {
-            return Err(End::usage(format!(
-                "Resource '{name}' not moved: active in {active} locations (promoted in {}).\n\
-                 To prevent '{name}' from running on a specific location, specify a node.\
-                 To prevent '{name}' from being promoted at a specific location, specify a node \
-                 and the --promoted option.",
-                promoted.len()
-            )));
+            let (resource, promoted) = (name.into(), promoted.len());
+            return Err(UsageError::NoSinglePromotedNode { resource, active, promoted }.into());
         }
         cluster.current_node(promoted[0])
     } else {
         None
     };
     let Some(node) = node else {
-        return Err(End::usage(format!(
-            "Resource '{name}' not moved: active in {active} locations.\n\
-             To prevent '{name}' from running on a specific location, specify a node."
-        )));
+        return Err(UsageError::NoSingleActiveNode { resource: name.into(), active }.into());
     };
     let host = cluster[node].name.to_string();
-    ban_from(scene, asked, (&name, &host), asked.promoted, output)
+    ban_from(session, args, (name, &host), args.promoted, output)
 }
 
-fn promoted_in(cluster: &Cluster, rsc: RscIdx) -> Vec<RscIdx> {
+fn promoted_instances(cluster: &Cluster, rsc: RscIdx) -> Vec<RscIdx> {
     let children = cluster[rsc].children.iter().copied();
     children.filter(|child| cluster.state(*child, true) == Role::Promoted).collect()
 }
 
 fn ban_from(
-    scene: &mut Scene,
-    asked: &Asked,
+    session: &mut Session,
+    args: &Args,
     (rsc, node): (&str, &str),
     promoted: bool,
     output: &mut Output,
-) -> Result<ExitCode, End> {
-    let until = end_of(asked.lifetime.as_deref(), output)?;
+) -> Result<(), CommandError> {
+    let until = expiry_time(args.lifetime.as_deref(), output)?;
     let what = if promoted { "being promoted" } else { "running" };
     output.info(&format!(
         "WARNING: Creating rsc_location constraint 'cli-ban-{rsc}-on-{node}' with a score of \
@@ -106,40 +103,45 @@ fn ban_from(
          clear option or by editing the CIB with an appropriate tool.\n\
          \tThis will be the case even if {node} is the last node in the cluster"
     ));
-    let wish = Wish { rsc, node, promoted, until: until.as_deref() };
-    add(scene, wish, ban_constraint).map_err(refused)?;
-    Ok(ExitCode::OK)
+    let spec = Location { rsc, node, promoted, until: until.as_deref() };
+    add_constraint(session, spec, ban_constraint)?;
+    Ok(())
 }
 
-/// Bans a resource for its restart; gives the constraint that had the same id before.
-pub(super) fn ban_briefly(
-    scene: &mut Scene,
+/// Bans a resource from a node for `--restart`. Returns the constraint with the same ID that
+/// existed before, if any.
+pub(super) fn ban_for_restart(
+    session: &mut Session,
     (rsc, node): (&str, &str),
-    asked: &Asked,
+    args: &Args,
     output: &mut Output,
 ) -> Result<Option<Document>, ReturnCode> {
-    let section =
-        scene.cluster.document.root().child("configuration").and_then(|all| all.child(CONSTRAINTS));
+    let section = session
+        .cluster
+        .document
+        .root()
+        .child("configuration")
+        .and_then(|all| all.child(CONSTRAINTS));
     let before = section.and_then(|all| all.child_with_id("rsc_location", &ban_id(rsc, node)));
     let before = before.map(Document::from_node);
-    let until = end_of(asked.lifetime.as_deref(), output).map_err(|_| EINVAL)?;
-    add(
-        scene,
-        Wish { rsc, node, promoted: asked.promoted, until: until.as_deref() },
+    let until = expiry_time(args.lifetime.as_deref(), output).map_err(|_| EINVAL)?;
+    add_constraint(
+        session,
+        Location { rsc, node, promoted: args.promoted, until: until.as_deref() },
         ban_constraint,
     )?;
     Ok(before)
 }
 
-/// Takes [`ban_briefly`] back, and nothing else.
+/// Reverts [`ban_for_restart`], and leaves all other constraints as they are.
 pub(super) fn lift_ban(
-    scene: &mut Scene,
+    session: &mut Session,
     (rsc, node): (&str, &str),
     before: Option<Document>,
 ) -> Result<(), ReturnCode> {
     match before {
-        Some(ban) => scene.change("cib_replace", CONSTRAINTS, ban.root()),
-        None => scene.delete_selected(&format!("//rsc_location[@id='{}']", ban_id(rsc, node))),
+        Some(ban) => session.update_cib("cib_replace", CONSTRAINTS, ban.root()),
+        None => session.delete_by_xpath(&format!("//rsc_location[@id='{}']", ban_id(rsc, node))),
     }
 }
 
@@ -147,17 +149,18 @@ fn ban_id(rsc: &str, node: &str) -> String {
     format!("cli-ban-{rsc}-on-{node}")
 }
 
-/// Makes a resource that is elsewhere go to a node.
+/// Adds a preference for `dest`. With `--force`, also bans the resource from its current node.
 fn move_to(
-    scene: &mut Scene,
-    asked: &Asked,
+    session: &mut Session,
+    name: &str,
+    args: &Args,
     dest: NodeIdx,
     output: &mut Output,
-) -> Result<ExitCode, End> {
-    let mut rsc = scene.resource()?;
-    let mut name = asked.resource.clone().unwrap_or_default();
-    let cluster = &scene.cluster;
-    let mut promoted = asked.promoted;
+) -> Result<(), CommandError> {
+    let mut rsc = session.resource()?;
+    let mut name = name.to_owned();
+    let cluster = &session.cluster;
+    let mut promoted = args.promoted;
     if promoted && !cluster[rsc].is(RscFlags::PROMOTABLE) {
         let top = cluster.uber_parent(rsc);
         if cluster[top].is(RscFlags::PROMOTABLE) {
@@ -169,39 +172,24 @@ fn move_to(
             promoted = false;
         }
     }
-    let (mut current, mut count) = (cluster.current_node(rsc), cluster.active_count(rsc));
-    let mut is_clone = cluster[rsc].kind() == sched_model::Kind::Clone;
-    if cluster[rsc].is(RscFlags::PROMOTABLE) {
-        let instances = promoted_in(cluster, rsc);
-        if promoted || !instances.is_empty() {
-            count = instances.len();
-            current = instances.last().and_then(|last| cluster.current_node(*last));
-            is_clone &= instances.is_empty();
-        }
-    }
-    if count > 1 {
-        if !is_clone {
-            return Err(refused(ReturnCode::MULTIPLE));
-        }
-        current = None;
-    }
-    let is_there = current == Some(dest);
-    if is_there && !asked.force {
-        return Err(refused(ReturnCode::ALREADY));
+    let (current, count) = move_source(cluster, rsc, promoted)?;
+    let is_on_dest = current == Some(dest);
+    if is_on_dest && !args.force {
+        return Err(ReturnCode::ALREADY.into());
     }
     let host = cluster[dest].name.to_string();
     let from = current.map(|node| cluster[node].name.to_string());
-    let until = end_of(asked.lifetime.as_deref(), output)?;
+    let until = expiry_time(args.lifetime.as_deref(), output)?;
     // An old preference that cannot be removed is overwritten below, but a ban from the
     // destination that stays would defeat the move.
-    let _ = clear_everywhere(scene, &name, false, asked.force);
-    clear_on(scene, &name, &host, true, asked.force).map_err(refused)?;
-    let wish = Wish { rsc: &name, node: &host, promoted, until: until.as_deref() };
-    add(scene, wish, preference).map_err(refused)?;
-    if asked.force && !is_there {
+    let _ = clear_everywhere(session, &name, false, args.force);
+    clear_on(session, &name, &host, true, args.force)?;
+    let spec = Location { rsc: &name, node: &host, promoted, until: until.as_deref() };
+    add_constraint(session, spec, prefer_constraint)?;
+    if args.force && !is_on_dest {
         match from {
             Some(from) => {
-                ban_from(scene, asked, (&name, &from), promoted, output)?;
+                ban_from(session, args, (&name, &from), promoted, output)?;
             }
             None if count > 1 => {
                 let what = if promoted { "promoted" } else { "active" };
@@ -216,58 +204,88 @@ fn move_to(
             None => {}
         }
     }
-    Ok(ExitCode::OK)
+    Ok(())
 }
 
-/// When a constraint ends that is made now; nothing for never.
-fn end_of(lifetime: Option<&str>, output: &mut Output) -> Result<Option<String>, End> {
+/// The single node that a move leaves, if there is one, and the number of active instances. A
+/// promotable clone counts only its promoted instances if it has any, or with `promoted`.
+///
+/// # Errors
+/// There are several, and they are not ordinary clone instances.
+fn move_source(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    promoted: bool,
+) -> Result<(Option<NodeIdx>, usize), ReturnCode> {
+    let (mut current, mut count) = (cluster.current_node(rsc), cluster.active_count(rsc));
+    let mut is_clone = cluster[rsc].kind() == sched_model::Kind::Clone;
+    if cluster[rsc].is(RscFlags::PROMOTABLE) {
+        let instances = promoted_instances(cluster, rsc);
+        if promoted || !instances.is_empty() {
+            count = instances.len();
+            current = instances.last().and_then(|last| cluster.current_node(*last));
+            is_clone &= instances.is_empty();
+        }
+    }
+    match count {
+        0 | 1 => Ok((current, count)),
+        _ if is_clone => Ok((None, count)),
+        _ => Err(ReturnCode::MULTIPLE),
+    }
+}
+
+/// The expiry time of a constraint that is created now, or `None` if it has no lifetime.
+fn expiry_time(
+    lifetime: Option<&str>,
+    output: &mut Output,
+) -> Result<Option<String>, CommandError> {
     let Some(lifetime) = lifetime else { return Ok(None) };
     let Ok(duration) = Duration::parse(lifetime) else {
         output.error(&format!(
             "Invalid duration specified: {lifetime}\nPlease refer to \
              https://en.wikipedia.org/wiki/ISO_8601#Durations for examples of valid durations"
         ));
-        return Err(End::silent(ExitCode::USAGE));
+        return Err(CommandError::InvalidLifetime);
     };
-    let here: Here = crate::times::here();
-    let end = Time::at(here).plus(duration).show(Style::LOCAL);
+    let end = Time::at(crate::times::here()).plus(duration).show(Style::LOCAL);
     output.info(&format!("Migration will take effect until: {end}"));
     Ok(Some(end))
 }
 
-/// Adds a constraint; clusters that do not know the role of today get its old name.
-fn add(
-    scene: &mut Scene,
-    wish: Wish<'_>,
-    make: fn(Wish<'_>, &str) -> Result<Document, EditError>,
+/// Writes the constraint that `build` creates. If the CIB refuses the role `Promoted`, this retries
+/// with the legacy name `Master`. If both fail, the first error is returned.
+fn add_constraint(
+    session: &mut Session,
+    spec: Location<'_>,
+    build: fn(Location<'_>, &str) -> Result<Document, EditError>,
 ) -> Result<(), ReturnCode> {
-    let roles: &[&str] = match wish.promoted {
+    let roles: &[&str] = match spec.promoted {
         false => &["Started"],
-        // A schema that would refuse the new name would also say so.
-        true if knows_promoted(&mut scene.cib) => &["Promoted", "Master"],
+        // An older schema is not tried with the new name, because it would print validation errors.
+        true if schema_has_promoted_role(&mut session.cib) => &["Promoted", "Master"],
         true => &["Master"],
     };
     let mut result = Ok(());
     for role in roles {
-        let document = make(wish, role).map_err(|_| EINVAL)?;
-        let tried = scene.change("cib_modify", CONSTRAINTS, document.root());
-        if tried.is_ok() {
+        let document = build(spec, role).map_err(|_| EINVAL)?;
+        let attempt = session.update_cib("cib_modify", CONSTRAINTS, document.root());
+        if attempt.is_ok() {
             return Ok(());
         }
-        result = result.and(tried);
+        result = result.and(attempt);
     }
     result
 }
 
-/// Whether the CIB's schema has roles by their names of today, as from 3.7 on.
-fn knows_promoted(cib: &mut CibSource) -> bool {
-    let document = query(cib).ok();
+/// Whether the CIB's schema accepts the role `Promoted`, which `pacemaker-3.7` introduced.
+fn schema_has_promoted_role(cib: &mut CibSource) -> bool {
+    let document = query_cib(cib).ok();
     let schema =
         document.as_ref().and_then(|cib| Version::named(cib.root().attr("validate-with")?));
     schema.is_none_or(|schema| Some(schema) >= Version::named("pacemaker-3.7"))
 }
 
-fn set(
+fn set_attrs(
     document: &mut Document,
     node: NodeId,
     attributes: &[(&str, &str)],
@@ -275,21 +293,22 @@ fn set(
     attributes.iter().try_for_each(|(name, value)| document.set_attr(node, name, value).map(drop))
 }
 
-fn ban_constraint(wish: Wish<'_>, role: &str) -> Result<Document, EditError> {
-    let id = ban_id(wish.rsc, wish.node);
+fn ban_constraint(spec: Location<'_>, role: &str) -> Result<Document, EditError> {
+    let id = ban_id(spec.rsc, spec.node);
     let ids = [format!("{id}-rule"), format!("{id}-expr"), format!("{id}-lifetime")];
-    constraint(wish, role, "-INFINITY", &id, &ids)
+    build_location(spec, role, "-INFINITY", &id, &ids)
 }
 
-fn preference(wish: Wish<'_>, role: &str) -> Result<Document, EditError> {
-    let rsc = wish.rsc;
+fn prefer_constraint(spec: Location<'_>, role: &str) -> Result<Document, EditError> {
+    let rsc = spec.rsc;
     let ids = ["rule", "expr", "lifetime-end"].map(|what| format!("cli-prefer-{what}-{rsc}"));
-    constraint(wish, role, "INFINITY", &format!("cli-prefer-{rsc}"), &ids)
+    build_location(spec, role, "INFINITY", &format!("cli-prefer-{rsc}"), &ids)
 }
 
-/// A location; one that ends has a rule with these ids of rule, expression and date.
-fn constraint(
-    wish: Wish<'_>,
+/// Builds an `rsc_location`. One that expires has a rule instead of a node and a score. The last
+/// argument has the IDs of that rule, of its node expression and of its date expression.
+fn build_location(
+    spec: Location<'_>,
     role: &str,
     score: &str,
     id: &str,
@@ -298,51 +317,50 @@ fn constraint(
     let mut document = Document::new(CONSTRAINTS)?;
     let root = document.root().id();
     let location = document.add_element(root, "rsc_location")?;
-    set(&mut document, location, &[("id", id), ("rsc", wish.rsc), ("role", role)])?;
-    let Some(until) = wish.until else {
-        set(&mut document, location, &[("node", wish.node), ("score", score)])?;
+    set_attrs(&mut document, location, &[("id", id), ("rsc", spec.rsc), ("role", role)])?;
+    let Some(until) = spec.until else {
+        set_attrs(&mut document, location, &[("node", spec.node), ("score", score)])?;
         return Ok(document);
     };
     let rule = document.add_element(location, "rule")?;
-    set(&mut document, rule, &[("id", rule_id), ("score", score), ("boolean-op", "and")])?;
-    let here = document.add_element(rule, "expression")?;
-    let is = [("id", node_id.as_str()), ("attribute", "#uname"), ("operation", "eq")];
-    set(&mut document, here, &is)?;
-    set(&mut document, here, &[("value", wish.node), ("type", "string")])?;
+    set_attrs(&mut document, rule, &[("id", rule_id), ("score", score), ("boolean-op", "and")])?;
+    let expression = document.add_element(rule, "expression")?;
+    let test = [("id", node_id.as_str()), ("attribute", "#uname"), ("operation", "eq")];
+    set_attrs(&mut document, expression, &test)?;
+    set_attrs(&mut document, expression, &[("value", spec.node), ("type", "string")])?;
     let date = document.add_element(rule, "date_expression")?;
-    set(&mut document, date, &[("id", date_id), ("operation", "lt"), ("end", until)])?;
+    set_attrs(&mut document, date, &[("id", date_id), ("operation", "lt"), ("end", until)])?;
     Ok(document)
 }
 
-/// `--clear`
+/// `--clear`: removes the constraints, and lists those that have disappeared from the CIB.
 pub(super) fn clear(
-    scene: &mut Scene,
-    asked: &Asked,
+    session: &mut Session,
+    resource: Option<&str>,
+    args: &Args,
     output: &mut Output,
-) -> Result<ExitCode, End> {
-    let before = locations(&scene.cluster);
-    let name = asked.resource.clone().unwrap_or_default();
-    let node = scene.node.map(|node| scene.cluster[node].name.to_string());
+) -> Result<(), CommandError> {
+    let before = location_ids(&session.cluster);
+    let name = resource.unwrap_or_default();
+    let node = session.node.map(|node| session.cluster[node].name.to_string());
     let cleared = match node {
-        _ if asked.expired => clear_expired(scene, asked),
-        Some(node) => clear_on(scene, &name, &node, true, asked.force),
-        None => clear_everywhere(scene, &name, true, asked.force),
+        _ if args.expired => clear_expired(session, resource, args),
+        Some(node) => clear_on(session, name, &node, true, args.force),
+        None => clear_everywhere(session, name, true, args.force),
     };
-    if asked.quiet {
-        return cleared.map(|()| ExitCode::OK).map_err(refused);
+    if args.quiet {
+        return Ok(cleared?);
     }
-    scene.refresh().map_err(|code| {
-        End::failed(code.exit(), format!("Could not get modified CIB: {}\n", code.text()))
-    })?;
-    let after = locations(&scene.cluster);
+    session.reload().map_err(CommandError::RereadCib)?;
+    let after = location_ids(&session.cluster);
     for id in before.iter().filter(|id| !after.contains(id)) {
         output.info(&format!("Removing constraint: {id}"));
     }
-    cleared.map(|()| ExitCode::OK).map_err(refused)
+    Ok(cleared?)
 }
 
-/// The ids of all locations, sorted.
-fn locations(cluster: &Cluster) -> Vec<String> {
+/// The IDs of all location constraints, sorted.
+fn location_ids(cluster: &Cluster) -> Vec<String> {
     let section = cluster.document.root().child("configuration");
     let section = section.and_then(|configuration| configuration.child(CONSTRAINTS));
     let locations = section.into_iter().flat_map(NodeRef::elements);
@@ -353,34 +371,35 @@ fn locations(cluster: &Cluster) -> Vec<String> {
     ids
 }
 
-/// Removes what tools have said of a resource and all nodes.
-pub(super) fn clear_everywhere(
-    scene: &mut Scene,
+/// Removes a resource's preference, and with `with_bans` its bans, for all nodes.
+fn clear_everywhere(
+    session: &mut Session,
     rsc: &str,
     with_bans: bool,
     force: bool,
 ) -> Result<(), ReturnCode> {
-    let nodes = scene.cluster.node_order.iter().map(|node| scene.cluster[*node].name.to_string());
+    let nodes =
+        session.cluster.node_order.iter().map(|node| session.cluster[*node].name.to_string());
     let nodes: Vec<String> = nodes.collect();
-    nodes.iter().try_for_each(|node| clear_on(scene, rsc, node, with_bans, force))
+    nodes.iter().try_for_each(|node| clear_on(session, rsc, node, with_bans, force))
 }
 
 /// Removes the constraints of `--move` and `--ban` for a resource and a node, however they spell
 /// the node's name.
 fn clear_on(
-    scene: &mut Scene,
+    session: &mut Session,
     rsc: &str,
     node: &str,
     with_bans: bool,
     force: bool,
 ) -> Result<(), ReturnCode> {
-    let configuration = scene.cluster.document.root().child("configuration");
+    let configuration = session.cluster.document.root().child("configuration");
     let section = configuration.and_then(|all| all.child(CONSTRAINTS));
     let locations = section.into_iter().flat_map(NodeRef::elements);
     let locations = locations.filter(|location| location.attr("rsc") == Some(rsc));
     let names = locations.flat_map(node_names).filter(|name| name.eq_ignore_ascii_case(node));
     let spellings: BTreeSet<String> = names.chain([node]).map(str::to_owned).collect();
-    spellings.iter().try_for_each(|node| clear_spelling(scene, rsc, node, with_bans, force))
+    spellings.iter().try_for_each(|node| clear_spelling(session, rsc, node, with_bans, force))
 }
 
 /// The nodes that a location names, directly or in a rule about `#uname`.
@@ -391,44 +410,51 @@ fn node_names(location: NodeRef<'_>) -> impl Iterator<Item = &str> {
     location.attr("node").into_iter().chain(tests.filter_map(|element| element.attr("value")))
 }
 
+/// Removes the constraints that spell the node's name exactly like `node`. With `force`, a
+/// preference without a lifetime is removed whichever node it names.
 fn clear_spelling(
-    scene: &mut Scene,
+    session: &mut Session,
     rsc: &str,
     node: &str,
     with_bans: bool,
     force: bool,
 ) -> Result<(), ReturnCode> {
-    scene.delete_selected(&format!(
+    // A preference with a lifetime names its node in a rule, which only XPath can match.
+    session.delete_by_xpath(&format!(
         "//rsc_location[@id='cli-prefer-{rsc}'][rule[@id='cli-prefer-rule-{rsc}']\
          /expression[@attribute='#uname' and @value='{node}']]"
     ))?;
-    let wanted = || {
+    let pattern = || {
         let mut document = Document::new(CONSTRAINTS)?;
         let root = document.root().id();
         if with_bans {
             let ban = document.add_element(root, "rsc_location")?;
-            set(&mut document, ban, &[("id", &format!("cli-ban-{rsc}-on-{node}"))])?;
+            set_attrs(&mut document, ban, &[("id", &format!("cli-ban-{rsc}-on-{node}"))])?;
         }
         let preference = document.add_element(root, "rsc_location")?;
-        set(&mut document, preference, &[("id", &format!("cli-prefer-{rsc}"))])?;
+        set_attrs(&mut document, preference, &[("id", &format!("cli-prefer-{rsc}"))])?;
         if !force {
-            set(&mut document, preference, &[("node", node)])?;
+            set_attrs(&mut document, preference, &[("node", node)])?;
         }
         Ok::<Document, EditError>(document)
     };
-    let document = wanted().map_err(|_| EINVAL)?;
-    forgiving(scene.change("cib_delete", CONSTRAINTS, document.root()))
+    let document = pattern().map_err(|_| EINVAL)?;
+    ignore_missing(session.update_cib("cib_delete", CONSTRAINTS, document.root()))
 }
 
-/// Removes constraints of tools whose time is over.
-fn clear_expired(scene: &mut Scene, asked: &Asked) -> Result<(), ReturnCode> {
-    let here = crate::times::here();
-    let document = std::sync::Arc::clone(&scene.cluster.document);
+/// Removes the expired constraints of `--move` and `--ban`.
+fn clear_expired(
+    session: &mut Session,
+    resource: Option<&str>,
+    args: &Args,
+) -> Result<(), ReturnCode> {
+    let now = crate::times::here();
+    let document = std::sync::Arc::clone(&session.cluster.document);
     let section = document.root().child("configuration").and_then(|all| all.child(CONSTRAINTS));
     let locations = section.into_iter().flat_map(NodeRef::elements);
     for location in locations.filter(|constraint| constraint.is("rsc_location")) {
         let Some(id) = location.attr("id") else { continue };
-        if !is_meant(location, asked) {
+        if !matches_filters(location, resource, args) {
             continue;
         }
         let end_id = match id.starts_with("cli-ban-") {
@@ -440,24 +466,25 @@ fn clear_expired(scene: &mut Scene, asked: &Asked) -> Result<(), ReturnCode> {
         };
         let mut dates = location.descendants().filter(|element| element.is("date_expression"));
         let end = dates.find(|date| date.attr("id") == Some(&end_id));
-        let end = end.and_then(|date| Time::parse(date.attr("end")?, here).ok());
-        if end.is_none_or(|end| end.epoch_s() >= here.epoch_s) {
+        let end = end.and_then(|date| Time::parse(date.attr("end")?, now).ok());
+        if end.is_none_or(|end| end.epoch_s() >= now.epoch_s) {
             continue;
         }
-        let mut wanted = Document::new(CONSTRAINTS).map_err(|_| EINVAL)?;
-        let root = wanted.root().id();
-        let element = wanted.add_element(root, "rsc_location").map_err(|_| EINVAL)?;
-        set(&mut wanted, element, &[("id", id)]).map_err(|_| EINVAL)?;
-        scene.change("cib_delete", CONSTRAINTS, wanted.root())?;
+        let mut pattern = Document::new(CONSTRAINTS).map_err(|_| EINVAL)?;
+        let root = pattern.root().id();
+        let element = pattern.add_element(root, "rsc_location").map_err(|_| EINVAL)?;
+        set_attrs(&mut pattern, element, &[("id", id)]).map_err(|_| EINVAL)?;
+        session.update_cib("cib_delete", CONSTRAINTS, pattern.root())?;
     }
     Ok(())
 }
 
-/// Whether a location is about the resource, the node and the role that were named.
-fn is_meant(location: NodeRef<'_>, asked: &Asked) -> bool {
+/// Whether a location constraint matches `--resource`, `--node` and `--promoted`.
+fn matches_filters(location: NodeRef<'_>, resource: Option<&str>, args: &Args) -> bool {
     let role = location.attr("role");
-    let here = |node: &String| node_names(location).any(|name| name.eq_ignore_ascii_case(node));
-    asked.resource.as_deref().is_none_or(|rsc| location.attr("rsc") == Some(rsc))
-        && (!asked.promoted || matches!(role, Some("Promoted" | "Master")))
-        && asked.node.as_ref().is_none_or(here)
+    let names_node =
+        |node: &String| node_names(location).any(|name| name.eq_ignore_ascii_case(node));
+    resource.is_none_or(|rsc| location.attr("rsc") == Some(rsc))
+        && (!args.promoted || matches!(role, Some("Promoted" | "Master")))
+        && args.node.as_ref().is_none_or(names_node)
 }

@@ -1,69 +1,48 @@
-//! `crm_resource`: resources of the cluster, and agents of this machine.
+//! `crm_resource`: queries and changes cluster resources, and runs resource agents.
 //!
-//! Some commands need no cluster: which agents there are ([`agent_info`]), and actions of one
-//! that the command line describes ([`agent`]). All others begin with the cluster and
-//! what was named of it ([`session`]): what is known of resources ([`query`], [`why`]),
-//! changes of the configuration ([`parameters`], [`location`]), what the daemons are to forget
-//! ([`cleanup`]), actions around the cluster ([`execute`]), and what takes as long as the
-//! cluster does ([`restart`]).
+//! The command line is parsed into a [`Command`]. The commands that list or run the agents of this
+//! node need no cluster. The others begin with a [`Session`], which reads the CIB and looks up the
+//! resource and the node.
 //!
 //! Options, output, messages and exit statuses are those of Pacemaker 2.1.9.
 
-mod parameters;
-mod cleanup;
-mod execute;
 mod agent;
 mod agent_info;
-mod options;
+mod args;
+mod cleanup;
+mod command;
+mod constraints;
+mod definition;
+mod digests;
+mod error;
+mod execute;
+mod list;
 mod location;
-mod why;
+mod operations;
+mod options;
+mod parameters;
+mod poller;
+mod query;
+mod query_xml;
 mod restart;
 mod session;
-mod query;
 mod template;
 mod units;
-mod poller;
+mod validate;
+mod wait;
+mod why;
 
-use pcmk_client::local_agents::Installed;
 use pcmk_types::codes::ExitCode;
 
+use self::args::Args;
+use self::command::{ClusterCommand, Command};
+use self::error::CommandError;
+use self::session::Session;
 use crate::common::{Started, Tool};
 use crate::output::Output;
 use crate::print::print_error;
 
-use options::{Asked, Command, Given};
-use session::Scene;
-use units::BusUnits;
-
-/// The tool has ended.
-struct End {
-    code: ExitCode,
-    /// Why, without the tool's name.
-    message: Option<String>,
-    /// Whether the exit status is explained in another line.
-    explained: bool,
-}
-
-impl End {
-    fn usage(message: impl Into<String>) -> Self {
-        Self { code: ExitCode::USAGE, message: Some(message.into()), explained: false }
-    }
-
-    fn failed(code: ExitCode, message: impl Into<String>) -> Self {
-        Self { code, message: Some(message.into()), explained: true }
-    }
-
-    /// It has been said already what is wrong; the exit status alone is explained.
-    fn code(code: ExitCode) -> Self {
-        Self { code, message: None, explained: true }
-    }
-
-    fn silent(code: ExitCode) -> Self {
-        Self { code, message: None, explained: false }
-    }
-}
-
-pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
+pub(crate) fn run(called: &str, argv: &[String]) -> ExitCode {
     let tool = Tool {
         called,
         name: "crm_resource",
@@ -74,232 +53,117 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         groups: options::GROUPS,
         options: options::MAIN,
     };
-    let Started { given, mut output } = match tool.start(args) {
+    let Started { given: parsed, mut output } = match tool.start(argv) {
         Ok(started) => started,
-        Err(ended) => {
-            if ended == ExitCode::ERROR {
-                print_error(&format!("Error performing operation: {}\n", ended.text()));
+        Err(code) => {
+            if code == ExitCode::ERROR {
+                print_error(&format!("{}\n", CommandError::Failed(code)));
             }
-            return ended;
+            return code;
         }
     };
-    let verbosity = given.options.iter().filter(|(name, _)| *name == "verbose").count();
-    let asked = match options::read(&given) {
-        Ok(asked) => asked,
-        // The reference fails before it knows of a format.
-        Err(why) => return tool.fail(ExitCode::USAGE, &why),
+    let args = match Args::parse(&parsed) {
+        Ok(args) => args,
+        // Upstream finds these errors before it selects the output format, so they are plain text.
+        Err(error) => return tool.fail(ExitCode::USAGE, &error.to_string()),
     };
-    let has_bad_timeout = given.has("timeout") && asked.timeout_ms < 0;
-    if has_bad_timeout && crate::cib_source::feature_set(tool.name).has_tools_of_3_0_0() {
-        let option = given.spelling("timeout");
-        return tool.fail(ExitCode::USAGE, &format!("Error parsing option {option}"));
-    }
-    if asked.explain && asked.command != options::WHY {
+    if args.explain && !matches!(args.command, Command::Cluster(ClusterCommand::Why { .. })) {
         print_error("crm_resource: --explain has no effect with a command other than --why\n");
     }
-    output.set_quiet(asked.quiet);
-    let overrides = match check(&asked, &given.rest, args) {
-        Ok(overrides) => overrides,
-        Err(end) => return finish(output, &end),
-    };
-    match act(&asked, &overrides, verbosity, &mut output) {
-        Ok(code) => output.finish(code),
-        Err(end) => finish(output, &end),
+    output.set_quiet(args.quiet);
+    let result = validate::validate(&args, &parsed.rest, argv)
+        .map_err(CommandError::from)
+        .and_then(|overrides| run_command(&args, &overrides, &mut output));
+    match result {
+        Ok(()) => output.finish(ExitCode::OK),
+        Err(error) => {
+            error.print(&mut output);
+            output.finish(error.exit_code())
+        }
     }
 }
 
-fn finish(mut output: Output, end: &End) -> ExitCode {
-    let explained = format!("Error performing operation: {}", end.code.text());
-    let text = match (&end.message, end.explained) {
-        (Some(message), true) => format!("{message}\n{explained}"),
-        (Some(message), false) => message.clone(),
-        (None, true) => explained,
-        (None, false) => return output.finish(end.code),
-    };
-    output.error(&format!("crm_resource: {text}"));
-    output.finish(end.code)
-}
-
-/// What can be wrong before anything is done; the parameters among the other
-/// arguments, which only actions of agents and digests take.
-fn check(asked: &Asked, rest: &[String], args: &[String]) -> Result<Vec<(String, String)>, End> {
-    let clears = matches!(asked.command, Command::Cluster { option: "clear", .. });
-    if asked.expired && !clears {
-        return Err(End::usage("--expired requires --clear or -U"));
-    }
-    let takes_parameters = matches!(
-        asked.command,
-        Command::Execute { .. } | Command::Cluster { option: "digests", .. }
-    );
-    if !rest.is_empty() && !takes_parameters {
-        let lines: String = (1..)
-            .zip(rest)
-            .map(|(at, word)| format!("[{at} of {}] {word}\n", rest.len()))
-            .collect();
-        return Err(End::usage(format!("non-option ARGV-elements:\n{lines}")));
-    }
-    let mut overrides = Vec::new();
-    for word in rest {
-        let value = word.split_once('=').map(|(name, text)| {
-            // As far as a blank, as the reference reads it.
-            (name, text.split_whitespace().next().unwrap_or_default())
-        });
-        match value.filter(|(name, value)| !name.is_empty() && !value.is_empty()) {
-            Some((name, value)) => options::set(&mut overrides, name, value),
+fn run_command(
+    args: &Args,
+    overrides: &[(String, String)],
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    match &args.command {
+        Command::ListOptions(topic) => {
+            crate::option_lists::show(*topic, args::feature_set(), args.all, output);
+            Ok(())
+        }
+        Command::ListStandards => {
+            agent_info::list_standards(output);
+            Ok(())
+        }
+        Command::ListProviders { agent } => agent_info::list_providers(output, agent.as_deref()),
+        Command::ListAgents { spec } => agent_info::list_agents(output, spec),
+        Command::ShowMetadata { spec } => agent_info::show_metadata(output, spec),
+        Command::Execute { action, resource } => match &args.agent {
+            Some(spec) => execute::run_unconfigured(spec, *action, overrides, args, output),
             None => {
-                let first = args.first().map_or("", String::as_str);
-                return Err(End::usage(format!("Error parsing '{first}' as a name=value pair")));
+                let (session, resource) = (Session::open(args)?, resource.as_deref());
+                execute::run_configured(session, resource, *action, overrides, args, output)
             }
-        }
-    }
-    match &asked.given {
-        Some(given) => check_given(asked, given)?,
-        None => {
-            let of_resource = match asked.command {
-                Command::Execute { .. } => true,
-                Command::Cluster { option: "clear", .. } => !asked.expired,
-                Command::Cluster { of_resource, .. } => of_resource,
-                _ => false,
-            };
-            if of_resource && asked.resource.is_none() {
-                return Err(End::usage("Must supply a resource id with -r"));
-            }
-            let of_node =
-                matches!(asked.command, Command::Cluster { option: "fail" | "digests", .. });
-            if of_node && asked.node.is_none() {
-                return Err(End::usage("Must supply a node name with -N"));
-            }
-        }
-    }
-    Ok(overrides)
-}
-
-/// Whether an agent given on the command line can be used.
-fn check_given(asked: &Asked, given: &Given) -> Result<(), End> {
-    if asked.resource.is_some() {
-        return Err(End::usage("--resource cannot be used with --class, --agent, and --provider"));
-    }
-    if !matches!(asked.command, Command::Execute { .. }) {
-        return Err(End::usage(
-            "--class, --agent, and --provider can only be used with --validate and --force-*",
-        ));
-    }
-    let text = |value: &Option<String>| value.clone().unwrap_or_default();
-    let (class, agent) = (text(&given.class), text(&given.agent));
-    let exists = || installed().exists(&class, given.provider.as_deref(), &agent);
-    if class == "stonith" {
-        if given.provider.is_some() {
-            return Err(End::usage("stonith does not support providers"));
-        }
-        return match exists() {
-            true => Ok(()),
-            false => Err(End::usage(format!("{agent} is not a known stonith agent"))),
-        };
-    }
-    match given.class.is_some() && given.agent.is_some() && exists() {
-        true => Ok(()),
-        false => {
-            let provider = text(&given.provider);
-            Err(End::usage(format!("{class}:{provider}:{agent} is not a known resource")))
-        }
+        },
+        Command::Wait => wait::wait(args, output),
+        Command::Cluster(command) => run_cluster_command(command, args, overrides, output),
     }
 }
 
-/// The agents of this machine.
-fn installed() -> Installed<'static, BusUnits> {
-    Installed { units: &BusUnits }
-}
-
-fn act(
-    asked: &Asked,
-    overrides: &[(String, String)],
-    verbosity: usize,
-    output: &mut Output,
-) -> Result<ExitCode, End> {
-    match (&asked.command, &asked.given) {
-        (Command::Options(topic), _) => {
-            crate::option_lists::show(
-                *topic,
-                crate::cib_source::feature_set("crm_resource"),
-                asked.all,
-                output,
-            );
-            Ok(ExitCode::OK)
-        }
-        (Command::Standards, _) => agent_info::standards(output),
-        (Command::Providers, _) => agent_info::providers(output, None),
-        (Command::Alternatives(agent), _) => agent_info::providers(output, Some(agent)),
-        (Command::Agents(spec), _) => agent_info::agents(output, spec),
-        (Command::Metadata(spec), _) => agent_info::metadata(output, spec),
-        (Command::Execute { shown, action }, Some(given)) => {
-            let (parameters, timeout_ms) = (&asked.options[..], asked.timeout_ms);
-            let wanted = agent::Wanted {
-                shown,
-                action,
-                given,
-                rsc: None,
-                parameters,
-                timeout_ms,
-                overrides,
-                asked,
-                verbosity,
-            };
-            Ok(agent::execute(&wanted, output))
-        }
-        (Command::Execute { shown, action }, None) => {
-            let mut scene = Scene::open(asked, verbosity)?;
-            execute::execute(&mut scene, (shown, action), overrides, verbosity, output, asked)
-        }
-        (Command::Cluster { option: "wait", .. }, _) => restart::wait(asked, output),
-        (Command::Cluster { option, .. }, _) => {
-            let scene = Scene::open(asked, verbosity)?;
-            of_cluster(option, scene, asked, overrides, output)
-        }
-    }
-}
-
-/// What is asked of the cluster.
-fn of_cluster(
-    option: &str,
-    mut scene: Scene,
-    asked: &Asked,
+fn run_cluster_command(
+    command: &ClusterCommand,
+    args: &Args,
     overrides: &[(String, String)],
     output: &mut Output,
-) -> Result<ExitCode, End> {
-    if matches!(option, "constraints" | "stack") {
-        return why::constraints(scene, asked, output);
-    }
-    if matches!(option, "list" | "locate" | "query-xml" | "query-xml-raw") {
-        status::include_offline_members(&mut scene.cluster);
-    }
-    let on = &mut scene;
-    let done = match option {
-        "list" => query::list(on, output),
-        "list-raw" => query::names(on, output),
-        "list-cts" => query::for_tests(on, output),
-        "list-operations" => query::operations(on, asked, true, output),
-        "list-all-operations" => query::operations(on, asked, false, output),
-        "query-xml" => query::configuration(on, true, output),
-        "query-xml-raw" => query::configuration(on, false, output),
-        "get-parameter" => query::parameter(on, asked, output),
-        "get-property" => query::property(on, asked, output),
-        "locate" => query::locate(on, asked, output),
-        "why" => why::why(on, asked, output),
-        "digests" => execute::digests(on, overrides, output),
-        "set-parameter" => parameters::set(on, asked, output),
-        "delete-parameter" => parameters::delete(on, asked, output),
-        "set-property" => parameters::set_property(on, asked),
-        "delete" => parameters::delete_resource(on, asked),
-        "move" => location::move_away_or_to(on, asked, output),
-        "ban" => location::ban(on, asked, output),
-        "clear" => location::clear(on, asked, output),
-        "cleanup" => cleanup::cleanup(on, asked, output),
-        "refresh" => cleanup::refresh(on, asked, output),
-        "fail" => cleanup::fail(on, asked, output),
-        "restart" => restart::restart(on, asked, output),
-        other => Err(End::usage(format!("--{other} is not implemented"))),
+) -> Result<(), CommandError> {
+    let mut opened = Session::open(args)?;
+    let session = &mut opened;
+    let result = match command {
+        ClusterCommand::List => list::list(session, output),
+        ClusterCommand::ListRaw => list::list_raw(session, output),
+        ClusterCommand::ListCts => {
+            list::list_cts(session, output);
+            Ok(())
+        }
+        ClusterCommand::ListOperations { resource, active_only } => {
+            operations::list(session, resource.as_deref(), *active_only, args, output);
+            Ok(())
+        }
+        ClusterCommand::QueryXml { expand_template, .. } => {
+            query_xml::query_xml(session, *expand_template, output)
+        }
+        ClusterCommand::GetParameter { name, .. } => {
+            query::get_parameter(session, name, args.attribute_kind, output)
+        }
+        ClusterCommand::GetProperty { name, .. } => query::get_property(session, name, output),
+        ClusterCommand::Locate { resource } => query::locate(session, resource, args, output),
+        // This hands the cluster over to the scheduler, and changes nothing.
+        ClusterCommand::Constraints { .. } => return constraints::show(opened, args, output),
+        ClusterCommand::Why { resource } => why::why(session, resource.as_deref(), args, output),
+        ClusterCommand::Digests { .. } => digests::digests(session, overrides, output),
+        ClusterCommand::SetParameter { resource, name } => {
+            parameters::set(session, resource, name, args, output)
+        }
+        ClusterCommand::DeleteParameter { resource, name } => {
+            parameters::delete(session, resource, name, args, output)
+        }
+        ClusterCommand::SetProperty { resource, name } => {
+            definition::set_property(session, resource, name, args)
+        }
+        ClusterCommand::Delete { resource } => definition::delete(session, resource, args),
+        ClusterCommand::Move { resource } => location::relocate(session, resource, args, output),
+        ClusterCommand::Ban { resource } => location::ban(session, resource, args, output),
+        ClusterCommand::Clear { resource } => {
+            location::clear(session, resource.as_deref(), args, output)
+        }
+        ClusterCommand::Cleanup { .. } => cleanup::cleanup(session, args, output),
+        ClusterCommand::Refresh { .. } => cleanup::refresh(session, args, output),
+        ClusterCommand::Fail { resource } => cleanup::fail(session, resource, args, output),
+        ClusterCommand::Restart { .. } => restart::restart(session, args, output),
     };
-    // What was changed of a file is in it, whatever became of the rest.
-    let written = scene.cib.finish().map_err(|code| End::code(code.modern().exit()));
-    done.and_then(|code| written.map(|()| code))
+    // Changes to a CIB file are saved even if the command has failed after making them.
+    let saved = opened.cib.finish().map_err(|code| CommandError::from(code.modern()));
+    result.and(saved)
 }

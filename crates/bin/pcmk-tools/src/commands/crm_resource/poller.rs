@@ -1,60 +1,66 @@
-//! The time between two looks at a cluster, and what a person sees of it meanwhile.
+//! The pauses between CIB queries while a command waits for the cluster, and the progress line that
+//! a terminal shows during them.
 
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use crate::print::print_error_sequences;
 
-/// Between two looks: longer where they cost much, up to the reference's pause.
-const SHORTEST: Duration = Duration::from_millis(250);
-const LONGEST: Duration = Duration::from_secs(2);
-/// A pause lasts so many looks, which the CIB manager pays for, too.
-const LOOKS_IN_A_PAUSE: u32 = 10;
-/// What is over sooner needs no word.
-const SILENCE: Duration = Duration::from_secs(1);
+/// The limits of a pause. The maximum is upstream's fixed interval.
+const MIN_PAUSE: Duration = Duration::from_millis(250);
+const MAX_PAUSE: Duration = Duration::from_secs(2);
+/// A pause is this many times as long as the last poll took, which limits the load on the CIB
+/// manager in a large cluster.
+const PAUSE_FACTOR: u32 = 10;
+/// A wait that is shorter than this shows no progress line.
+const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
-/// Back to the row's beginning, and away with what is there.
+/// Moves the cursor to the start of the row, and erases the row.
 const CLEAR: &str = "\r\x1b[K";
-/// What is too long for the row is cut: a second row could not be taken back.
+/// Disables line wrapping, because `CLEAR` could not erase a second row.
 const NO_WRAP: &str = "\x1b[?7l";
 const WRAP: &str = "\x1b[?7h";
 
-/// One wait.
-pub(super) struct Waiting {
-    begun: Instant,
-    woken: Instant,
-    /// Somebody looks at a terminal.
-    is_watched: bool,
+pub(super) struct Poller {
+    started: Instant,
+    poll_started: Instant,
+    /// Whether stderr is a terminal that can show the progress line.
+    shows_progress: bool,
 }
 
-impl Waiting {
-    pub(super) fn begin(quiet: bool) -> Self {
-        let is_steerable = std::env::var_os("TERM").is_some_and(|kind| kind != "dumb");
-        let is_watched = !quiet && is_steerable && std::io::stderr().is_terminal();
-        Self { begun: Instant::now(), woken: Instant::now(), is_watched }
+impl Poller {
+    pub(super) fn new(quiet: bool) -> Self {
+        let supports_escapes = std::env::var_os("TERM").is_some_and(|term| term != "dumb");
+        let shows_progress = !quiet && supports_escapes && std::io::stderr().is_terminal();
+        Self { started: Instant::now(), poll_started: Instant::now(), shows_progress }
     }
 
-    /// Sleeps until the next look. A terminal shows for so long what is left, and nothing after.
-    pub(super) fn pause(&mut self, left: &[String]) {
-        let is_shown = self.is_watched && self.begun.elapsed() >= SILENCE && !left.is_empty();
+    /// Sleeps until the next poll. During the sleep, a terminal shows what remains to be done.
+    pub(super) fn pause(&mut self, remaining: &[String]) {
+        let is_shown = self.shows_progress
+            && self.started.elapsed() >= PROGRESS_DELAY
+            && !remaining.is_empty();
         if is_shown {
             print_error_sequences(&format!(
                 "{NO_WRAP}{}{WRAP}",
-                progress(self.begun.elapsed(), left)
+                progress_line(self.started.elapsed(), remaining)
             ));
         }
-        std::thread::sleep((self.woken.elapsed() * LOOKS_IN_A_PAUSE).clamp(SHORTEST, LONGEST));
+        std::thread::sleep(
+            (self.poll_started.elapsed() * PAUSE_FACTOR).clamp(MIN_PAUSE, MAX_PAUSE),
+        );
         if is_shown {
             print_error_sequences(CLEAR);
         }
-        self.woken = Instant::now();
+        self.poll_started = Instant::now();
     }
 }
 
-fn progress(waited: Duration, left: &[String]) -> String {
-    const NAMED: usize = 3;
-    let names = left[..left.len().min(NAMED)].join(", ").replace(char::is_control, " ");
-    let more = match left.len().saturating_sub(NAMED) {
+fn progress_line(waited: Duration, remaining: &[String]) -> String {
+    const MAX_NAMES: usize = 3;
+    let names =
+        remaining[..remaining.len().min(MAX_NAMES)].join(", ").replace(char::is_control, " ");
+    let more = match remaining.len().saturating_sub(MAX_NAMES) {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
@@ -67,9 +73,9 @@ mod tests {
 
     #[test]
     fn the_first_that_are_left_are_named_and_steer_no_terminal() {
-        let left = ["a\ton n1", "b\x1b[2J", "c", "d", "e"].map(String::from);
-        let said = |count| progress(Duration::from_secs(7), &left[..count]);
-        assert_eq!(said(1), "7s: waiting for a on n1");
-        assert_eq!(said(5), "7s: waiting for a on n1, b [2J, c and 2 more");
+        let remaining = ["a\ton n1", "b\x1b[2J", "c", "d", "e"].map(String::from);
+        let line = |count| progress_line(Duration::from_secs(7), &remaining[..count]);
+        assert_eq!(line(1), "7s: waiting for a on n1");
+        assert_eq!(line(5), "7s: waiting for a on n1, b [2J, c and 2 more");
     }
 }

@@ -1,30 +1,61 @@
-//! The cluster that a command is about, with the resource and the node that were named.
+//! The state that the commands share: the CIB, and the resource and node of the command line.
 
 use ha_xml::{Document, NodeRef};
-use pcmk_proto::cib::{Call, CallOptions};
-use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
-use sched_model::{Cluster, NodeIdx, RscIdx, View};
+use pcmk_proto::cib::{Call, CallOptions, Reply};
+use pcmk_types::codes::ReturnCode;
+use sched_model::{Cluster, Kind, NodeIdx, RscIdx, View};
 
-use super::End;
-use super::options::{Asked, Command};
+use super::args::Args;
+use super::command::{ClusterCommand, Command};
+use super::error::{CommandError, ENXIO, UsageError};
 use crate::cib_source::CibSource;
-use crate::commands::crm_simulate::usable;
+use crate::commands::crm_simulate::upgrade_and_validate;
 use crate::input;
-use crate::resources::{BaseName, find};
+use crate::resources::find;
 
-const TOOL: &str = "crm_resource";
+pub(super) const TOOL: &str = "crm_resource";
 
-/// See the module's header.
-pub(super) struct Scene {
+/// An open CIB, and the cluster that was last read from it.
+pub(super) struct Session {
     pub(super) cib: CibSource,
     pub(super) cluster: Cluster,
+    /// The resource of `--resource`, if the command looks it up.
     pub(super) rsc: Option<RscIdx>,
+    /// The node of `--node`.
     pub(super) node: Option<NodeIdx>,
     /// The CIB as it is stored. The cluster may have been read from a converted copy.
     stored: Document,
 }
 
-impl Scene {
+impl Session {
+    /// Reads the cluster, and looks up the resource and the node. With `--xml-file`, the cluster
+    /// is read from that file, but changes still go to the CIB that the environment selects.
+    pub(super) fn open(args: &Args) -> Result<Self, CommandError> {
+        let mut cib = open_cib()?;
+        let document = match &args.xml_file {
+            None => query_cib(&mut cib)?,
+            Some(file) => input::Origin::File(file.clone())
+                .read()
+                .map_err(|error| CommandError::ReadXmlFile(error.into()))?,
+        };
+        let stored = document.snapshot();
+        let cluster = unpack(document)?;
+        crate::reports::tell(&cluster.reports, args.verbosity);
+        let rsc = find_resource(&cluster, &args.command)?;
+        let node = args.node.as_ref().map(|name| {
+            cluster
+                .node_named(name)
+                .ok_or_else(|| CommandError::NodeNotFound { node: name.clone() })
+        });
+        let node = node.transpose()?;
+        Ok(Self { cib, cluster, rsc, node, stored })
+    }
+
+    /// The resource of a command that requires one.
+    pub(super) fn resource(&self) -> Result<RscIdx, UsageError> {
+        self.rsc.ok_or(UsageError::MissingResource)
+    }
+
     /// The name of the element that defines a resource in the stored CIB, such as `master` for
     /// one that the scheduler reads as `clone`.
     pub(super) fn stored_element(&self, rsc: RscIdx) -> &str {
@@ -38,154 +69,87 @@ impl Scene {
         resources.descendants().find(|one| one.is_element() && one.attr("id") == Some(id))
     }
 
-    /// Reads the cluster, and finds what was named.
-    ///
-    /// # Errors
-    /// There is no cluster, or no such resource or node.
-    pub(super) fn open(asked: &Asked, verbosity: usize) -> Result<Self, End> {
-        let mut cib = open_cib()?;
-        let document = match &asked.xml_file {
-            None => query(&mut cib).map_err(|code| End::code(code.exit()))?,
-            Some(file) => input::Origin::File(file.clone()).read().map_err(|why| {
-                End::failed(ReturnCode::CIB_CORRUPT.exit(), format!("{TOOL}: {why}"))
-            })?,
-        };
-        let stored = document.snapshot();
-        let cluster = read(document)?;
-        crate::reports::tell(&cluster.reports, verbosity);
-        let mut scene = Self { cib, cluster, rsc: None, node: None, stored };
-        if let Some(base) = base_name(&asked.command) {
-            scene.rsc = scene.named(asked, base)?;
-        }
-        if let Some(name) = &asked.node {
-            let node = scene.cluster.node_named(name);
-            let missing = || End::failed(ExitCode::NOSUCH, format!("Node '{name}' not found"));
-            scene.node = Some(node.ok_or_else(missing)?);
-        }
-        Ok(scene)
-    }
-
-    /// The resource that was named, if one was.
-    fn named(&self, asked: &Asked, base: BaseName) -> Result<Option<RscIdx>, End> {
-        let Some(name) = asked.resource.as_deref() else { return Ok(None) };
-        let found = find(&self.cluster, name, base);
-        let deletes = matches!(asked.command, Command::Cluster { option: "delete", .. });
-        if deletes && self.cluster.feature_set.has_tools_of_3_0_0() {
-            return Ok(found);
-        }
-        let rsc = found
-            .ok_or_else(|| End::failed(ExitCode::NOSUCH, format!("Resource '{name}' not found")))?;
-        let parent = self.cluster[rsc].parent;
-        let is_instance = name.contains(':')
-            && parent.is_some_and(|parent| self.cluster[parent].kind() == sched_model::Kind::Clone);
-        let takes_none = ["ban", "clear", "move", "restart"];
-        match asked.command {
-            Command::Cluster { option, .. } if is_instance && takes_none.contains(&option) => {
-                let why = format!("Cannot operate on clone resource instance '{name}'");
-                Err(End::failed(ExitCode::INVALID_PARAM, why))
-            }
-            _ => Ok(Some(rsc)),
-        }
-    }
-
-    /// The resource; the command line was refused without one.
-    pub(super) fn resource(&self) -> Result<RscIdx, End> {
-        self.rsc.ok_or_else(|| End::usage("Must supply a resource id with -r"))
-    }
-
-    /// Reads the cluster as it is now.
-    pub(super) fn refresh(&mut self) -> Result<(), ReturnCode> {
-        let document = query(&mut self.cib)?;
+    /// Reads the cluster again. Indices into the previous one, including `rsc` and `node`, may
+    /// become invalid.
+    pub(super) fn reload(&mut self) -> Result<(), ReturnCode> {
+        let document = query_cib(&mut self.cib)?;
         self.stored = document.snapshot();
-        self.cluster = read(document).map_err(|_| ReturnCode::TRANSFORM_FAILED)?;
+        self.cluster = unpack(document).map_err(|_| ReturnCode::TRANSFORM_FAILED)?;
         Ok(())
     }
 
-    /// Changes something in a section of the configuration.
-    pub(super) fn change(
+    /// Sends a request such as `cib_modify` for a section. `cluster` is not updated.
+    pub(super) fn update_cib(
         &mut self,
         operation: &'static str,
         section: &str,
-        input: NodeRef<'_>,
+        data: NodeRef<'_>,
     ) -> Result<(), ReturnCode> {
-        let call = Call::new(operation);
         let options = CallOptions::SYNC_CALL;
-        checked(&self.cib.call(Call { section: Some(section), data: Some(input), options, ..call }))
+        let call =
+            Call { section: Some(section), data: Some(data), options, ..Call::new(operation) };
+        check_reply(&self.cib.call(call))
     }
 
-    /// Deletes what an expression selects; that there is nothing is no failure.
-    pub(super) fn delete_selected(&mut self, expression: &str) -> Result<(), ReturnCode> {
+    /// Deletes the element that an XPath expression selects, if there is one.
+    pub(super) fn delete_by_xpath(&mut self, xpath: &str) -> Result<(), ReturnCode> {
         let options = CallOptions::SYNC_CALL.with(CallOptions::XPATH);
-        let call = Call { section: Some(expression), options, ..Call::new("cib_delete") };
-        forgiving(checked(&self.cib.call(call)))
+        let call = Call { section: Some(xpath), options, ..Call::new("cib_delete") };
+        ignore_missing(check_reply(&self.cib.call(call)))
     }
 }
 
-/// That something to be deleted was not there is no failure.
-pub(super) fn forgiving(result: Result<(), ReturnCode>) -> Result<(), ReturnCode> {
-    const ENXIO: ReturnCode = ReturnCode(6);
+fn find_resource(cluster: &Cluster, command: &Command) -> Result<Option<RscIdx>, CommandError> {
+    let Some((name, base)) = command.resource_lookup() else { return Ok(None) };
+    let found = find(cluster, name, base);
+    // Since Pacemaker 3.0.0, the resource to delete need not exist.
+    let is_delete = matches!(command, Command::Cluster(ClusterCommand::Delete { .. }));
+    if is_delete && cluster.feature_set.has_tools_of_3_0_0() {
+        return Ok(found);
+    }
+    let rsc = found.ok_or_else(|| CommandError::ResourceNotFound { resource: name.into() })?;
+    let is_instance = name.contains(':')
+        && cluster[rsc].parent.is_some_and(|parent| cluster[parent].kind() == Kind::Clone);
+    if is_instance && command.rejects_clone_instance() {
+        return Err(CommandError::CloneInstance { resource: name.into() });
+    }
+    Ok(Some(rsc))
+}
+
+/// Treats the deletion of something that does not exist as a success.
+pub(super) fn ignore_missing(result: Result<(), ReturnCode>) -> Result<(), ReturnCode> {
     if result == Err(ENXIO) { Ok(()) } else { result }
 }
 
-fn checked(reply: &pcmk_proto::cib::Reply) -> Result<(), ReturnCode> {
+fn check_reply(reply: &Reply) -> Result<(), ReturnCode> {
     if reply.code.0 < 0 { Err(reply.code.modern()) } else { Ok(()) }
 }
 
-/// For which instances a name without their number stands; nothing where the command
-/// looks for no resource itself.
-fn base_name(command: &Command) -> Option<BaseName> {
-    let Command::Cluster { option, .. } = command else { return Some(BaseName::Anonymous) };
-    match *option {
-        "ban" | "cleanup" | "clear" | "constraints" | "stack" | "digests" | "locate" | "move"
-        | "refresh" | "restart" | "why" => Some(BaseName::Anonymous),
-        "delete" | "delete-parameter" | "get-parameter" | "get-property" | "query-xml"
-        | "query-xml-raw" | "set-parameter" | "set-property" => Some(BaseName::Every),
-        _ => None,
-    }
-}
-
-/// Opens the CIB.
-///
-/// # Errors
-/// It cannot be reached.
-pub(super) fn open_cib() -> Result<CibSource, End> {
+/// Opens the CIB that the environment selects.
+pub(super) fn open_cib() -> Result<CibSource, CommandError> {
     let opened = CibSource::open(TOOL).map(CibSource::looking);
-    opened.map_err(|code: LegacyCode| {
-        let code = code.modern();
-        End::failed(code.exit(), format!("Could not connect to the CIB: {}", code.text()))
-    })
+    opened.map_err(|code| CommandError::ConnectCib(code.modern()))
 }
 
-/// The whole CIB.
-///
-/// # Errors
-/// What it says.
-pub(super) fn query(cib: &mut CibSource) -> Result<Document, ReturnCode> {
+/// Queries the whole CIB.
+pub(super) fn query_cib(cib: &mut CibSource) -> Result<Document, ReturnCode> {
     let options = CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL);
     let reply = cib.call(Call { options, ..Call::new("cib_query") });
-    let code = reply.code;
-    match reply.into_output() {
-        Some(document) if code.0 >= 0 => Ok(document),
-        _ if code.0 < 0 => Err(code.modern()),
-        _ => Err(ReturnCode::NO_INPUT),
-    }
+    check_reply(&reply)?;
+    reply.into_output().ok_or(ReturnCode::NO_INPUT)
 }
 
-/// How a CIB is looked at: now.
-pub(super) fn view() -> View {
-    let here = crate::times::here();
-    View { now: here.epoch_s, utc_offset_s: here.utc_offset_s, ..crate::sched_view::base() }
+/// The settings for unpacking a CIB at the current time.
+pub(super) fn current_view() -> View {
+    let clock = crate::times::here();
+    View { now: clock.epoch_s, utc_offset_s: clock.utc_offset_s, ..crate::sched_view::base() }
 }
 
-/// Reads a CIB as it is now.
-///
-/// # Errors
-/// It is too old, or too new.
-pub(super) fn read(document: Document) -> Result<Cluster, End> {
-    let document = usable(TOOL, document, None).map_err(|(code, why)| {
-        crate::print::print_error(&format!("{why}\n"));
-        End::code(code)
+/// Upgrades, validates and unpacks a CIB. Validation errors go to stderr in any output format.
+pub(super) fn unpack(document: Document) -> Result<Cluster, CommandError> {
+    let document = upgrade_and_validate(TOOL, document, None).map_err(|error| {
+        crate::print::print_error(&format!("{error}\n"));
+        CommandError::Failed(error.exit_code())
     })?;
-    Cluster::unpack_at(&document, view())
-        .map_err(|why| End::failed(ExitCode::CONFIG, why.to_string()))
+    Ok(Cluster::unpack_at(&document, current_view())?)
 }

@@ -1,27 +1,32 @@
-//! The service manager's units, as it names them itself.
+//! Access to the installed agents, which include the units of systemd.
 
 use std::time::Duration;
 
-use pcmk_client::local_agents::Units;
+use pcmk_client::local_agents::{Installed, Units};
 
-/// How long systemd may take to answer; where nobody listens it is known at once.
-const TIME: Duration = Duration::from_secs(25);
+/// The timeout for a D-Bus call. If systemd is not running, the call fails at once.
+const BUS_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// Asked over the system's bus. A machine without systemd has no units.
+/// The resource agents of this node.
+pub(super) fn installed_agents() -> Installed<'static, BusUnits> {
+    Installed { units: &BusUnits }
+}
+
+/// Queries systemd over the system bus. A machine without systemd has no units.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BusUnits;
 
 impl Units for BusUnits {
     fn list(&self) -> Vec<String> {
-        sysbus::agents(TIME).unwrap_or_default()
+        sysbus::agents(BUS_TIMEOUT).unwrap_or_default()
     }
 
     fn exists(&self, name: &str) -> bool {
-        sysbus::exists(name, TIME).unwrap_or(false)
+        sysbus::exists(name, BUS_TIMEOUT).unwrap_or(false)
     }
 
     fn metadata(&self, name: &str) -> Option<String> {
-        let about = sysbus::description(name, TIME).ok()?;
-        Some(agents::unit::metadata(name, &about))
+        let description = sysbus::description(name, BUS_TIMEOUT).ok()?;
+        Some(agents::unit::metadata(name, &description))
     }
 }

@@ -1,202 +1,44 @@
-//! Constraints on a resource, and why resources do not run.
+//! `--why` and `--explain`: show why resources are not running.
 
-use std::collections::BTreeSet;
 use std::io::IsTerminal;
 
-use pcmk_types::codes::ExitCode;
-use pcmk_types::score::readable_score;
+use ha_xml::Element;
 use sched_model::options::Health;
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, Whence};
-use scheduler::{ConfiguredColocation, Plan};
-use status::Entry;
 
-use super::End;
-use super::options::Asked;
-use super::session::Scene;
-use crate::explain::Asked as Wanted;
+use super::args::Args;
+use super::error::CommandError;
+use super::session::{Session, current_view};
+use crate::explain;
 use crate::output::{Format, Output};
-use ha_xml::Element;
 
-/// `--constraints`, of what the resource is in unless `--force` is given.
-pub(super) fn constraints(
-    scene: Scene,
-    asked: &Asked,
+/// Prints whether each selected resource is running, and the settings that may keep it stopped.
+pub(super) fn why(
+    session: &Session,
+    resource: Option<&str>,
+    args: &Args,
     output: &mut Output,
-) -> Result<ExitCode, End> {
-    let mut rsc = scene.resource()?;
-    if !asked.force {
-        rsc = scene.cluster.uber_parent(rsc);
-    }
-    let plan = Plan::check(scene.cluster);
-    let mut told = Told { plan: &plan, recursive: asked.recursive, seen: BTreeSet::new() };
-    let mut entries = told.locations(rsc);
-    entries.extend(told.chain(rsc, true));
-    told.seen.clear();
-    entries.extend(told.chain(rsc, false));
-    let mut text = String::new();
-    entries.iter().for_each(|entry| entry.write(0, &mut text));
-    output.text(&text);
-    let mut elements = told.locations_xml(rsc);
-    for dependents in [true, false] {
-        told.seen.clear();
-        told.chain_xml(rsc, dependents, &mut elements);
-    }
-    output.element(Element::new("constraints").with_children(elements));
-    Ok(ExitCode::OK)
-}
-
-/// Constraints in the telling.
-struct Told<'a> {
-    plan: &'a Plan,
-    /// Those of resources on the other side, too.
-    recursive: bool,
-    /// Whose colocations have been told.
-    seen: BTreeSet<RscIdx>,
-}
-
-impl<'a> Told<'a> {
-    fn id(&self, rsc: RscIdx) -> &'a str {
-        &self.plan.cluster()[rsc].id
-    }
-
-    fn locations(&self, rsc: RscIdx) -> Vec<Entry> {
-        let lines = self.plan.locations_of(rsc).flat_map(|location| {
-            let of_node = move |(node, score): &(NodeIdx, i32)| {
-                let name = &self.plan.cluster()[*node].name;
-                let (score, id) = (readable_score(*score), location.id);
-                let rsc = self.id(rsc);
-                item(format!("Node {name} (score={score}, id={id}, rsc={rsc})"))
-            };
-            location.nodes.iter().rev().map(of_node)
-        });
-        let lines: Vec<Entry> = lines.collect();
-        if lines.is_empty() { lines } else { vec![Entry::list("Locations", lines)] }
-    }
-
-    /// What is placed with a resource, or what it is placed with, and so on.
-    fn chain(&mut self, rsc: RscIdx, dependents: bool) -> Vec<Entry> {
-        if !self.seen.insert(rsc) {
-            return Vec::new();
-        }
-        let mut lines = Vec::new();
-        for (other, colocation) in self.colocations(rsc, dependents) {
-            let id = colocation.id;
-            if self.seen.contains(&other) {
-                lines.push(item(format!("{} (id={id} - loop)", self.id(other))));
-                continue;
-            }
-            let role = colocation.primary.1;
-            let needs = if dependents { "needs" } else { "with" };
-            let role = match role > Role::Started {
-                true => format!(" {needs} role={},", role.text()),
-                false => String::new(),
-            };
-            let score = readable_score(colocation.score);
-            lines.push(item(format!("{} (score={score},{role} id={id})", self.id(other))));
-            let mut inside = self.locations(other);
-            if self.recursive {
-                inside.extend(self.chain(other, dependents));
-            }
-            if !inside.is_empty() {
-                lines.push(Entry::Part { title: None, entries: inside });
-            }
-        }
-        let title = match dependents {
-            true => format!("Resources colocated with {}", self.id(rsc)),
-            false => format!("Resources {} is colocated with", self.id(rsc)),
-        };
-        if lines.is_empty() { lines } else { vec![Entry::list(title, lines)] }
-    }
-
-    /// Colocations of a resource, each with the resource on the other side.
-    fn colocations(
-        &self,
-        rsc: RscIdx,
-        dependents: bool,
-    ) -> Vec<(RscIdx, ConfiguredColocation<'a>)> {
-        let plan = self.plan;
-        if dependents {
-            plan.dependents_of(rsc).map(|one| (one.dependent.0, one)).collect()
-        } else {
-            plan.placed_with(rsc).map(|one| (one.primary.0, one)).collect()
-        }
-    }
-
-    fn locations_xml(&self, rsc: RscIdx) -> Vec<Element> {
-        let elements = self.plan.locations_of(rsc).flat_map(|location| {
-            location.nodes.iter().rev().map(move |(node, score)| {
-                Element::new("rsc_location")
-                    .with("node", &*self.plan.cluster()[*node].name)
-                    .with("rsc", self.id(rsc))
-                    .with("id", location.id)
-                    .with("score", readable_score(*score))
-            })
-        });
-        elements.collect()
-    }
-
-    fn chain_xml(&mut self, rsc: RscIdx, dependents: bool, into: &mut Vec<Element>) {
-        if !self.seen.insert(rsc) {
-            return;
-        }
-        // Pacemaker 2.1.9 prints the default attribute too (6c642c207c).
-        let shows_default = crate::output::api_is_newer();
-        let is_shown = |attribute: &&str| shows_default || *attribute != "#uname";
-        let found: Vec<(RscIdx, Element)> = self
-            .colocations(rsc, dependents)
-            .into_iter()
-            .map(|(other, one)| {
-                let role = |role: Role| (role != Role::Unknown).then(|| role.text());
-                let element = Element::new("rsc_colocation")
-                    .with("id", one.id)
-                    .with("rsc", self.id(one.dependent.0))
-                    .with("with-rsc", self.id(one.primary.0))
-                    .with("score", readable_score(one.score))
-                    .with_opt("node-attribute", Some(one.attribute).filter(is_shown))
-                    .with_opt("rsc-role", role(one.dependent.1))
-                    .with_opt("with-rsc-role", role(one.primary.1));
-                (other, element)
-            })
-            .collect();
-        for (other, element) in found {
-            into.push(element);
-            if self.seen.contains(&other) {
-                continue;
-            }
-            into.extend(self.locations_xml(other));
-            if self.recursive {
-                self.chain_xml(other, dependents, into);
-            }
-        }
-    }
-}
-
-fn item(text: String) -> Entry {
-    Entry::Item { text, class: None }
-}
-
-/// `--why`
-pub(super) fn why(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode, End> {
-    let cluster = &scene.cluster;
+) -> Result<(), CommandError> {
+    let cluster = &session.cluster;
     let is_running = |rsc: RscIdx| !cluster.locations(rsc, Whence::Current).is_empty();
-    let runs = |rsc: RscIdx| if is_running(rsc) { "running" } else { "not running" };
+    let state = |rsc: RscIdx| if is_running(rsc) { "running" } else { "not running" };
     let mut reason = Element::new("reason");
-    match (scene.rsc, scene.node) {
+    match (session.rsc, session.node) {
         (None, None) => {
             let mut elements = Vec::new();
             for rsc in &cluster.top {
                 let id = &cluster[*rsc].id;
-                output.line(&format!("Resource {id} is {}", runs(*rsc)));
+                output.line(&format!("Resource {id} is {}", state(*rsc)));
                 let element = Element::new("resource").with("id", &**id);
                 let element = element.flag("running", is_running(*rsc));
-                elements.push(element.child(check(cluster, *rsc, None, output)));
+                elements.push(element.child(print_checks(cluster, *rsc, None, output)));
             }
             reason = reason.child(Element::new("resources").with_children(elements));
         }
         (Some(rsc), None) => {
-            output.line(&format!("Resource {} is {}", cluster[rsc].id, runs(rsc)));
+            output.line(&format!("Resource {} is {}", cluster[rsc].id, state(rsc)));
             reason = reason.flag("running", is_running(rsc));
-            reason = reason.child(check(cluster, rsc, None, output));
+            reason = reason.child(print_checks(cluster, rsc, None, output));
         }
         (Some(rsc), Some(node)) => {
             let is_here = cluster.locations(rsc, Whence::Current).contains(&node);
@@ -204,7 +46,7 @@ pub(super) fn why(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<E
             let (id, host) = (&cluster[rsc].id, &cluster[node].name);
             output.line(&format!("Resource {id} is {not}running on host {host}"));
             reason = reason.with_opt("running_on", is_here.then_some(&**host));
-            reason = reason.child(check(cluster, rsc, Some(node), output));
+            reason = reason.child(print_checks(cluster, rsc, Some(node), output));
         }
         (None, Some(node)) => {
             let host = &cluster[node].name;
@@ -213,31 +55,31 @@ pub(super) fn why(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<E
                 let id = &cluster[*rsc].id;
                 output.line(&format!("Resource {id} is running on host {host}"));
                 let element = Element::new("resource").with("id", &**id).flag("running", true);
-                let checked = check(cluster, *rsc, Some(node), output);
+                let checked = print_checks(cluster, *rsc, Some(node), output);
                 elements.push(element.with("host", &**host).child(checked));
             }
             reason = reason.child(Element::new("resources").with_children(elements));
         }
     }
     output.element(reason);
-    if asked.explain {
-        return explain(scene, asked, output);
+    if args.explain {
+        return explain(session, resource, output);
     }
-    point_to_explain(scene, output);
-    Ok(ExitCode::OK)
+    point_to_explain(session, output);
+    Ok(())
 }
 
 /// Suggests `--explain` if `--why` gave no reason for the resource that was named, or for one
 /// that is stopped. The hint goes only to a terminal, so that scripts read the same stdout and
 /// stderr as from Pacemaker's tool.
-fn point_to_explain(scene: &Scene, output: &mut Output) {
+fn point_to_explain(session: &Session, output: &mut Output) {
     if output.format() != Format::Text || output.is_quiet() || !std::io::stderr().is_terminal() {
         return;
     }
-    let cluster = &scene.cluster;
-    let has_no_reason = |rsc: RscIdx| findings(cluster, rsc, scene.node).0.is_empty();
+    let cluster = &session.cluster;
+    let has_no_reason = |rsc: RscIdx| findings(cluster, rsc, session.node).0.is_empty();
     let is_stopped = |rsc: RscIdx| cluster.locations(rsc, Whence::Current).is_empty();
-    let needs_hint = match (scene.rsc, scene.node) {
+    let needs_hint = match (session.rsc, session.node) {
         (Some(rsc), _) => has_no_reason(rsc),
         (None, None) => cluster.top.iter().any(|rsc| is_stopped(*rsc) && has_no_reason(*rsc)),
         (None, Some(_)) => false,
@@ -247,29 +89,34 @@ fn point_to_explain(scene: &Scene, output: &mut Output) {
     }
 }
 
-/// What the scheduler makes of the resource, or of all, and from what.
-fn explain(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode, End> {
-    let cluster = &scene.cluster;
+/// Prints the scheduler's decision for the resource, or for all resources, with its reasons.
+fn explain(
+    session: &Session,
+    resource: Option<&str>,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let cluster = &session.cluster;
     // Without an instance number, the name of a cloned resource means all of its instances.
-    let is_instance = asked.resource.as_deref().is_some_and(|name| name.contains(':'));
-    let wanted = match scene.rsc {
-        Some(rsc) if is_instance => Wanted::Only(vec![cluster[rsc].id.to_string()]),
-        Some(rsc) => Wanted::Only(vec![cluster[rsc].shown_id().to_owned()]),
-        None => Wanted::All,
+    let is_instance = resource.is_some_and(|name| name.contains(':'));
+    let selection = match session.rsc {
+        Some(rsc) if is_instance => explain::Asked::Only(vec![cluster[rsc].id.to_string()]),
+        Some(rsc) => explain::Asked::Only(vec![cluster[rsc].shown_id().to_owned()]),
+        None => explain::Asked::All,
     };
-    let told = crate::explain::of_cib(&cluster.document, super::session::view(), &wanted);
-    if let Some((entry, element)) = told.map_err(|why| End::failed(ExitCode::CONFIG, why))? {
+    let explanation = explain::of_cib(&cluster.document, current_view(), &selection)
+        .map_err(|error| CommandError::Explain(error.into()))?;
+    if let Some((entry, element)) = explanation {
         let mut text = String::new();
         entry.write(0, &mut text);
         output.text(&text);
         output.element(element);
     }
-    Ok(ExitCode::OK)
+    Ok(())
 }
 
-/// Says what of the configuration may keep a resource from running, or from starting and
-/// stopping.
-pub(super) fn check(
+/// Prints the settings that may keep a resource stopped, or keep the cluster from managing it.
+/// Returns them as XML too.
+pub(super) fn print_checks(
     cluster: &Cluster,
     rsc: RscIdx,
     node: Option<NodeIdx>,
@@ -282,7 +129,7 @@ pub(super) fn check(
     element
 }
 
-/// The results of [`check`], as lines of text and as XML.
+/// The results of [`print_checks`], as lines of text and as XML.
 fn findings(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> (Vec<String>, Element) {
     let mut lines = Vec::new();
     let resource = &cluster[rsc];
@@ -300,7 +147,7 @@ fn findings(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> (Vec<Strin
         }
         _ => {}
     }
-    if resource.meta("is-managed").is_some_and(|word| !pcmk_types::boolean::is_true(word)) {
+    if resource.meta("is-managed").is_some_and(|value| !pcmk_types::boolean::is_true(value)) {
         lines.push(format!(
             "Configuration prevents cluster from stopping or starting unmanaged '{name}'"
         ));
@@ -321,18 +168,19 @@ fn findings(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> (Vec<Strin
     (lines, element)
 }
 
-/// Whether the health of a node, or of all where the resource may run, keeps it away.
+/// Whether the node health strategy excludes `node`, or else all nodes on which the resource is
+/// allowed.
 fn is_unhealthy(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
-    let is_ill = |node: NodeIdx| match cluster.options.health {
+    let is_excluded = |node: NodeIdx| match cluster.options.health {
         Health::MigrateOnRed => cluster.health(node) < 0,
         Health::OnlyGreen => cluster.health(node) <= 0,
         Health::None | Health::Progressive | Health::Custom => false,
     };
     match node {
-        Some(node) => is_ill(node),
+        Some(node) => is_excluded(node),
         None => {
             let mut allowed = cluster[rsc].allowed.iter().peekable();
-            allowed.peek().is_some() && allowed.all(|(node, _)| is_ill(node))
+            allowed.peek().is_some() && allowed.all(|(node, _)| is_excluded(node))
         }
     }
 }

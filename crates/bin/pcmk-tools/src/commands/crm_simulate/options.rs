@@ -1,12 +1,7 @@
-//! The command line: what is asked for.
+//! The option tables of `crm_simulate`.
 
-use pcmk_types::FeatureSet;
-use pcmk_types::codes::ExitCode;
-
-use crate::arguments::{Opt, Parsed};
-use crate::cib_source::Place;
+use crate::arguments::Opt;
 use crate::common::{Group, OUTPUT_GROUP};
-use crate::explain::Asked;
 
 const OPERATIONS: &[Opt] = &[
     Opt::new("run", 'R', "Run the scheduler and show the actions that the cluster would take"),
@@ -53,7 +48,7 @@ const OPERATIONS: &[Opt] = &[
     )
     .takes("DIR"),
     Opt::new("repeat", 'N', "With --profile, schedule each file N times (default: 1)").takes("N"),
-    // From when it had to be asked for.
+    // Accepted for compatibility. Pending operations are always shown.
     Opt::new("pending", 'j', ""),
 ];
 
@@ -136,7 +131,6 @@ const SOURCES: &[Opt] = &[
     Opt::new("xml-pipe", 'p', "Read the CIB from standard input (the default)"),
 ];
 
-/// Options by what they are about.
 pub(super) const GROUPS: &[Group] = &[
     OUTPUT_GROUP,
     Group { help: "help-operations", title: "Scheduling and Display Options", options: OPERATIONS },
@@ -145,126 +139,6 @@ pub(super) const GROUPS: &[Group] = &[
     Group { help: "help-source", title: "CIB Source", options: SOURCES },
 ];
 
-/// What belongs to all of them.
+/// The options that are in no group.
 pub(super) const OPTIONS: &[Opt] =
     &[Opt::new("quiet", 'Q', "Omit the cluster status and the lists of actions")];
-
-/// Where the CIB comes from.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Source {
-    /// What the environment says: the cluster's, or a file's.
-    Live,
-    /// Standard input.
-    Standard,
-    /// A file.
-    File(String),
-}
-
-/// How far it goes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Extent {
-    /// The status alone.
-    Status,
-    /// What would be done.
-    Plan,
-    /// What would come of it.
-    Simulation,
-}
-
-/// A command line, taken apart.
-#[derive(Debug)]
-pub(super) struct Settings<'a> {
-    pub(super) given: &'a Parsed,
-    pub(super) source: Source,
-    pub(super) extent: Extent,
-    /// Only what is asked for is printed; never of XML.
-    pub(super) quiet: bool,
-    pub(super) scores: bool,
-    pub(super) utilization: bool,
-    /// What is explained.
-    pub(super) explain: Option<Asked>,
-    /// How often each file of a profile is worked out.
-    pub(super) repeat: u32,
-    /// What `--feature-set` selects.
-    pub(super) feature_set: Option<FeatureSet>,
-}
-
-impl<'a> Settings<'a> {
-    /// Takes a command line apart.
-    ///
-    /// # Errors
-    /// Why it cannot be understood.
-    pub(super) fn of(given: &'a Parsed) -> Result<Self, (ExitCode, String)> {
-        let explain = asked(given);
-        let any = |names: &[&str]| names.iter().any(|name| given.has(name));
-        let extent = if any(&["simulate", "in-place", "op-fail"]) {
-            Extent::Simulation
-        } else if any(&["run", "show-scores", "show-utilization", "save-graph", "save-dotfile"])
-            || explain.is_some()
-        {
-            Extent::Plan
-        } else {
-            Extent::Status
-        };
-        let feature_set = given.value("feature-set").map(FeatureSet::parse_supported).transpose();
-        Ok(Self {
-            given,
-            feature_set: feature_set.map_err(|why| (ExitCode::USAGE, why.to_string()))?,
-            source: source(given),
-            extent,
-            quiet: given.has("quiet"),
-            scores: given.has("show-scores"),
-            utilization: given.has("show-utilization"),
-            explain,
-            repeat: repeat(given.value("repeat"))?,
-        })
-    }
-
-    /// The values of an option that may be given several times, in order.
-    pub(super) fn all(&self, name: &str) -> impl Iterator<Item = &'a str> {
-        let of_name = self.given.options.iter().filter(move |(known, _)| *known == name);
-        of_name.map(|(_, value)| value.as_str())
-    }
-
-    /// The file that `--in-place` reads and writes: that of `--xml-file`, or with
-    /// `--live-check` the active shadow copy or `CIB_file`. A running cluster has none.
-    pub(super) fn in_place_file(&self) -> Option<String> {
-        match &self.source {
-            _ if !self.given.has("in-place") => None,
-            Source::File(file) => Some(file.clone()),
-            Source::Live => match Place::of_environment() {
-                Place::File(path) => Some(path.to_string_lossy().into_owned()),
-                Place::Live => None,
-            },
-            Source::Standard => None,
-        }
-    }
-}
-
-fn asked(given: &Parsed) -> Option<Asked> {
-    if given.has("explain-all") {
-        return Some(Asked::All);
-    }
-    let named = given.options.iter().filter(|(name, _)| *name == "explain");
-    let names: Vec<String> = named.map(|(_, value)| value.clone()).collect();
-    (!names.is_empty()).then_some(Asked::Only(names))
-}
-
-/// The last one given counts.
-fn source(given: &Parsed) -> Source {
-    let sources = ["live-check", "xml-file", "xml-pipe"];
-    let last = given.options.iter().rev().find(|(name, _)| sources.contains(name));
-    match last {
-        Some(("live-check", _)) => Source::Live,
-        Some(("xml-file", file)) if file != "-" => Source::File(file.clone()),
-        _ => Source::Standard,
-    }
-}
-
-fn repeat(given: Option<&str>) -> Result<u32, (ExitCode, String)> {
-    let Some(text) = given else { return Ok(1) };
-    let number: i64 = text
-        .parse()
-        .map_err(|_| (ExitCode::USAGE, format!("Cannot parse integer value “{text}” for -N")))?;
-    Ok(u32::try_from(number.max(0)).unwrap_or(u32::MAX))
-}

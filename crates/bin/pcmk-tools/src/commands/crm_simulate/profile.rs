@@ -1,50 +1,46 @@
-//! How long clusters take to be worked out.
+//! `crm_simulate --profile`: measures the scheduler's CPU time on a directory of CIBs.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ha_xml::Document;
+use ha_xml::Element;
 use nix::time::{ClockId, clock_gettime};
 use sched_model::Cluster;
-use scheduler::{Plan, Telling};
 
-use super::options::Settings;
-use super::printer::{self, Screen};
-use super::{Moment, input};
+use super::args::Args;
+use super::clock::SimulationClock;
+use super::printer::Printer;
+use super::sections;
+use super::validate::upgrade_and_validate;
 use crate::print::print_error;
-use ha_xml::Element;
 
-/// Works out each CIB of a folder, in the reverse order of their names as the reference,
-/// and prints how much of the processor's time that took.
-pub(super) fn run(folder: &str, settings: &Settings<'_>, screen: &mut Screen<'_>) {
-    let files = match files(folder) {
+/// Schedules each CIB and prints its CPU time. As upstream, this takes the files in the reverse
+/// order of their names.
+pub(super) fn run(directory: &str, args: &Args<'_>, printer: &mut Printer<'_>) {
+    let files = match xml_files(directory) {
         Ok(files) => files,
-        Err(why) => return print_error(&format!("crm_simulate: {folder}: {why}\n")),
+        Err(error) => return print_error(&format!("crm_simulate: {directory}: {error}\n")),
     };
-    if screen.fancy {
-        screen.output.text("Timings:\n");
+    if printer.fancy {
+        printer.output.text("Timings:\n");
     }
     let mut elements = Vec::new();
     for file in files.iter().rev() {
-        let name = format!("{folder}/{}", file.file_name().unwrap_or_default().display());
-        if let Some(took) = one(&name, settings, screen, &mut elements) {
-            let seconds = took.as_secs_f64();
-            line(screen, &format!("Testing {name} ... {seconds:.2} secs"));
+        let name = format!("{directory}/{}", file.file_name().unwrap_or_default().display());
+        if let Some(elapsed) = profile_file(&name, args, printer, &mut elements) {
+            let seconds = elapsed.as_secs_f64();
+            print_item(printer, &format!("Testing {name} ... {seconds:.2} secs"));
             let element = Element::new("timing").with("file", name);
             elements.push(element.with("duration", format!("{seconds:.6}")));
         }
     }
-    screen.output.element(Element::new("timings").with_children(elements));
+    printer.output.element(Element::new("timings").with_children(elements));
 }
 
-fn line(screen: &mut Screen<'_>, text: &str) {
-    let star = if screen.fancy { "  * " } else { "" };
-    screen.output.text(&format!("{star}{text}\n"));
-}
-
-fn files(folder: &str) -> std::io::Result<Vec<PathBuf>> {
+/// The `.xml` files in a directory that are not hidden, sorted by name.
+fn xml_files(directory: &str) -> std::io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         if name.ends_with(".xml") && !name.starts_with('.') && path.is_file() {
@@ -55,62 +51,48 @@ fn files(folder: &str) -> std::io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Works one file out, as often as it was asked for; a file that is no CIB is passed over,
-/// and why is said.
-fn one(
+/// Schedules one file `--repeat` times, and returns the CPU time, which includes the validation
+/// but not the parsing. For a file that is not a valid CIB, prints the error and returns `None`.
+fn profile_file(
     file: &str,
-    settings: &Settings<'_>,
-    screen: &mut Screen<'_>,
+    args: &Args<'_>,
+    printer: &mut Printer<'_>,
     elements: &mut Vec<Element>,
 ) -> Option<Duration> {
-    let read = crate::input::file(file.as_ref()).map_err(|why| format!("crm_simulate: {why}"));
-    let document = match read {
-        Ok(document) => document,
-        Err(why) => {
-            print_error(&format!("{why}\n"));
-            return None;
+    let document = crate::input::file(file.as_ref())
+        .inspect_err(|error| print_error(&format!("crm_simulate: {error}\n")))
+        .ok()?;
+    let start = cpu_time();
+    let document = upgrade_and_validate("crm_simulate", document, Some(file))
+        .inspect_err(|error| print_error(&format!("{error}\n")))
+        .ok()?;
+    for _ in 0..args.repeat {
+        let clock = SimulationClock::new(&document, args.datetime);
+        if args.datetime.is_some() {
+            clock.notice.iter().for_each(|notice| printer.info(notice));
         }
-    };
-    let start = processor_time();
-    let document = match input::usable("crm_simulate", document, Some(file)) {
-        Ok(document) => document,
-        Err((_, why)) => {
-            print_error(&format!("{why}\n"));
-            return None;
-        }
-    };
-    let telling = Telling { scores: settings.scores, utilization: settings.utilization };
-    for _ in 0..settings.repeat {
-        let moment = Moment::of(&document, settings.given.value("set-datetime"));
-        if settings.given.has("set-datetime") {
-            moment.said.iter().for_each(|said| screen.info(said));
-        }
-        match planned(&document, &moment, settings, telling) {
-            Ok(plan) => {
-                let (entries, told) = printer::told(plan.told(), screen.quiet);
+        match Cluster::unpack_at(&document, clock.view(args)) {
+            Ok(cluster) => {
+                let plan = crate::planning::plan(cluster, args.scheduler_details());
+                let (entries, scores) = sections::scores(plan.told(), printer.quiet);
                 for entry in entries {
                     let mut text = String::new();
                     entry.write(0, &mut text);
-                    line(screen, text.trim_end());
+                    print_item(printer, text.trim_end());
                 }
-                elements.extend(told);
+                elements.extend(scores);
             }
-            Err(why) => print_error(&format!("crm_simulate: {file}: {why}\n")),
+            Err(error) => print_error(&format!("crm_simulate: {file}: {error}\n")),
         }
     }
-    Some(processor_time().saturating_sub(start))
+    Some(cpu_time().saturating_sub(start))
 }
 
-fn planned(
-    document: &Document,
-    moment: &Moment,
-    settings: &Settings<'_>,
-    telling: Telling,
-) -> Result<Plan, String> {
-    let cluster = Cluster::unpack_at(document, moment.view(settings));
-    cluster.map(|cluster| crate::planning::plan(cluster, telling)).map_err(|why| why.to_string())
+fn print_item(printer: &mut Printer<'_>, text: &str) {
+    let bullet = if printer.fancy { "  * " } else { "" };
+    printer.output.text(&format!("{bullet}{text}\n"));
 }
 
-fn processor_time() -> Duration {
+fn cpu_time() -> Duration {
     clock_gettime(ClockId::CLOCK_PROCESS_CPUTIME_ID).map_or(Duration::ZERO, Duration::from)
 }

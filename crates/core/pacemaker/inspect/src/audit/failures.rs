@@ -2,19 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::{Record, Times};
-use ha_xml::{Document, NodeId, NodeRef};
-use pcmk_types::key::op_key;
-use pcmk_types::{ExecStatus, Task, ocf};
+use ha_xml::Document;
+use pcmk_types::Task;
+use planner::simulation::{with_failed_monitor, with_lost_node};
 use sched_model::node::{Node, NodeKind};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, TooNew};
 use scheduler::Plan;
 
-use crate::audit::offline::add;
 use crate::audit::report::list;
 use crate::audit::{CorosyncFacts, Evidence, FailureImpact, Report, schedule};
-
-const LOST: [(&str, &str); 3] = [("in_ccm", "false"), ("crmd", "offline"), ("join", "down")];
 
 type Services = BTreeMap<String, BTreeSet<NodeIdx>>;
 
@@ -33,7 +29,7 @@ pub(crate) fn check(
             && (plan[node].is_remote() || keeps_quorum(evidence.corosync(), plan, node));
         let cib = match plan.guest_container(node) {
             Some(container) => with_failed_guest(plan, node, container),
-            None => Some(without(plan, node, keeps_quorum)),
+            None => Some(with_lost_node(plan, node, keeps_quorum)),
         };
         let Some(cib) = cib else {
             report.not_checked.push(format!("the failure of {name}: it has no known host"));
@@ -156,21 +152,6 @@ fn services(plan: &Plan, failed: Option<NodeIdx>) -> Services {
     found
 }
 
-fn without(plan: &Plan, node: NodeIdx, keeps_quorum: bool) -> Document {
-    let (mut cib, root) = (plan.document.snapshot(), plan.document.root());
-    let state =
-        root.child("status").and_then(|status| status.child_with_id("node_state", &plan[node].id));
-    let state = state.filter(|_| !plan[node].is_remote()).map(NodeRef::id);
-    let lost = state.into_iter().flat_map(|state| LOST.map(|attr| (state, attr)));
-    for (element, (name, value)) in
-        lost.chain([(root.id(), ("have-quorum", if keeps_quorum { "1" } else { "0" }))])
-    {
-        // Only an element at the limit of 1,024 attributes can refuse these.
-        let _ = cib.set_attr(element, name, value);
-    }
-    cib
-}
-
 /// Records that a monitor has found a guest's resource stopped, so that its `on-fail` and
 /// `migration-threshold` apply. Without such a monitor, that of the connection notices the failure.
 fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<Document> {
@@ -179,46 +160,7 @@ fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<D
         Some((rsc, ops.find(|op| op.name == Some(Task::Monitor))?.interval_ms))
     };
     let (rsc, interval_ms) = monitored(container).or_else(|| monitored(plan[guest].connection?))?;
-    let (id, (class, provider, agent)) = (&*plan[rsc].id, plan[rsc].def.agent()?);
-    let (mut cib, host) = (plan.document.snapshot(), &*plan[host_of(plan, guest)?].id);
-    let state = plan.document.root().child("status")?.child_with_id("node_state", host)?;
-    let mut history = state.id();
-    for (name, id) in [("lrm", Some(host)), ("lrm_resources", None), ("lrm_resource", Some(id))] {
-        history = child_or_new(&mut cib, history, name, id)?;
-    }
-    for (name, value) in [("class", Some(class)), ("provider", provider), ("type", Some(agent))] {
-        value.map(|value| cib.set_attr(history, name, value)).transpose().ok()?;
-    }
-    let (now, key) = (plan.now.to_string(), op_key(id, &Task::Monitor, interval_ms));
-    let transition_key = "1:1:0:00000000-0000-0000-0000-000000000000";
-    let failure = Record {
-        interval_ms,
-        call_id: 2_000_000_000,
-        rc: ocf::NOT_RUNNING,
-        status: ExecStatus::Done,
-        times: Some(Times::at(plan.now)),
-        ..Record::pending("simulated-failure", &key, &Task::Monitor, transition_key)
-    };
-    failure.write(&mut cib, history);
-    // The scheduler adds up the fail counts of all operations, so this is one more failure.
-    let sets = child_or_new(&mut cib, state.id(), "transient_attributes", None)?;
-    let set = add(&mut cib, sets, "instance_attributes", &[("id", "simulated")])?;
-    for (prefix, value) in [("fail-count", "1"), ("last-failure", &now)] {
-        let name = format!("{prefix}-{id}#simulated_0");
-        add(&mut cib, set, "nvpair", &[("id", prefix), ("name", &name), ("value", value)])?;
-    }
-    Some(cib)
-}
-
-fn child_or_new(
-    cib: &mut Document,
-    parent: NodeId,
-    name: &str,
-    id: Option<&str>,
-) -> Option<NodeId> {
-    let is_it = |it: &NodeRef<'_>| it.is(name) && (id.is_none() || it.xml_id() == id);
-    let found = cib.node(parent).elements().find(is_it).map(NodeRef::id);
-    found.or_else(|| add(cib, parent, name, id.map(|id| ("id", id)).as_slice()))
+    with_failed_monitor(plan, rsc, interval_ms, host_of(plan, guest)?)
 }
 
 /// Counts the votes as votequorum does. A quorum device is assumed to vote for the survivors.

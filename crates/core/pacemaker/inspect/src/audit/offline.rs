@@ -97,12 +97,7 @@ fn permanent_attributes(cib: &Document) -> BTreeSet<&str> {
     nodes.into_iter().flat_map(NodeRef::descendants).filter_map(|it| it.attr("name")).collect()
 }
 
-pub(crate) fn add(
-    cib: &mut Document,
-    parent: NodeId,
-    name: &str,
-    attrs: &[(&str, &str)],
-) -> Option<NodeId> {
+fn add(cib: &mut Document, parent: NodeId, name: &str, attrs: &[(&str, &str)]) -> Option<NodeId> {
     let element = cib.add_element(parent, name).ok()?;
     cib.replace_attrs(element, attrs.iter().copied()).ok()?;
     Some(element)

@@ -1,11 +1,10 @@
 //! Checks for what is already wrong: quorum, the DC, unclean nodes and resources that cannot run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use sched_model::node::NodeKind;
 use sched_model::{Role, RscFlags, RscIdx};
 use scheduler::Plan;
-use transition::{Action, ActionIx, Executor, Graph, Initiated, Pass, Walk};
 
 use crate::audit::report::list;
 use crate::audit::{CorosyncFacts, Evidence, Report};
@@ -23,15 +22,9 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) {
     } else if plan.quorate && !plan.nodes.is_empty() {
         check_resources(plan, report);
     }
-    let mut walk = Walk::new(plan.graph().clone());
-    if std::iter::repeat_with(|| walk.pass(&mut Succeeding).0).find(|pass| *pass != Pass::Active)
-        == Some(Pass::Terminated)
-    {
-        let stuck = walk.actions().filter(|(at, _)| !walk.is_confirmed(*at));
-        let names: BTreeSet<&str> =
-            stuck.filter_map(|(_, action)| Some(&*action.resource.as_ref()?.id)).collect();
+    if let Some(stuck) = planner::simulation::deadlocked_resources(plan.graph()) {
         let message =
-            format!("The actions of {} wait for each other.", list(&Vec::from_iter(names)));
+            format!("The actions of {} wait for each other.", list(&Vec::from_iter(stuck)));
         report.error(
             "ordering-loop",
             message,
@@ -108,18 +101,5 @@ fn check_resources(plan: &Plan, report: &mut Report) {
             list(&down)
         );
         report.warn("resource-down", message, &format!("Run `systole why {first}`."));
-    }
-}
-
-/// Completes every action at once, so that only a loop can leave any behind.
-struct Succeeding;
-
-impl Executor for Succeeding {
-    fn allows(&mut self, _: &Walk, _: &Action) -> bool {
-        true
-    }
-
-    fn initiate(&mut self, _: &Graph, _: ActionIx, _: &Action) -> Initiated {
-        Initiated::Done
     }
 }

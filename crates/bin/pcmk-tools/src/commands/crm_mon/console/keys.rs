@@ -1,17 +1,16 @@
-//! What is typed: characters, and keys that terminals send as several.
+//! Reads key presses, and decodes the escape sequences of the navigation keys.
 
 use std::os::fd::AsFd;
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
-/// For so long the rest of a key may be under way.
-const REST_MS: u8 = 50;
+/// How long to wait for the rest of an incomplete escape sequence.
+const ESCAPE_TIMEOUT_MS: u8 = 50;
 
-/// A key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Key {
     Char(char),
-    /// To a later line, or an earlier one.
+    /// Scrolls by this many lines. A negative number scrolls up.
     Lines(isize),
     Pages(isize),
     Start,
@@ -19,30 +18,30 @@ pub(super) enum Key {
     Other,
 }
 
-/// The keys that were pressed; nothing where the terminal is gone.
-pub(super) fn typed() -> Option<Vec<Key>> {
+/// Reads the pending keys. Returns `None` if standard input is closed or has failed.
+pub(super) fn read_keys() -> Option<Vec<Key>> {
     let stdin = std::io::stdin();
-    let mut typed = Vec::new();
+    let mut input = Vec::new();
     loop {
         let mut more = [0; 256];
         let count = nix::unistd::read(stdin.as_fd(), &mut more).unwrap_or(0);
         if count == 0 {
             return None;
         }
-        typed.extend_from_slice(&more[..count]);
-        let (keys, is_whole) = keys(&typed);
+        input.extend_from_slice(&more[..count]);
+        let (keys, is_complete) = decode(&input);
         let mut fds = [PollFd::new(stdin.as_fd(), PollFlags::POLLIN)];
-        if is_whole || poll(&mut fds, PollTimeout::from(REST_MS)).unwrap_or(0) == 0 {
+        if is_complete || poll(&mut fds, PollTimeout::from(ESCAPE_TIMEOUT_MS)).unwrap_or(0) == 0 {
             return Some(keys);
         }
     }
 }
 
-/// Keys, and whether the last one is whole.
-fn keys(mut typed: &[u8]) -> (Vec<Key>, bool) {
+/// Decodes keys. Also returns whether the input ends with a complete one.
+fn decode(mut input: &[u8]) -> (Vec<Key>, bool) {
     let mut keys = Vec::new();
-    while let [first, rest @ ..] = typed {
-        typed = rest;
+    while let [first, rest @ ..] = input {
+        input = rest;
         if *first != 0x1b {
             keys.push(Key::Char(char::from(*first)));
             continue;
@@ -60,7 +59,7 @@ fn keys(mut typed: &[u8]) -> (Vec<Key>, bool) {
             _ => 0,
         };
         let (key, rest) = rest.split_at(length);
-        typed = rest;
+        input = rest;
         keys.push(match key {
             b"[A" | b"OA" => Key::Lines(-1),
             b"[B" | b"OB" => Key::Lines(1),
@@ -80,17 +79,17 @@ mod tests {
 
     #[test]
     fn keys_are_told_apart() {
-        assert_eq!(keys(b"rA"), (vec![Key::Char('r'), Key::Char('A')], true));
-        assert_eq!(keys(b"\x1b[B\x1bOAm").0, [Key::Lines(1), Key::Lines(-1), Key::Char('m')]);
-        assert_eq!(keys(b"\x1b[6~\x1b[5~").0, [Key::Pages(1), Key::Pages(-1)]);
-        assert_eq!(keys(b"\x1b[H\x1b[4~\x1b[1;5C").0, [Key::Start, Key::End, Key::Other]);
+        assert_eq!(decode(b"rA"), (vec![Key::Char('r'), Key::Char('A')], true));
+        assert_eq!(decode(b"\x1b[B\x1bOAm").0, [Key::Lines(1), Key::Lines(-1), Key::Char('m')]);
+        assert_eq!(decode(b"\x1b[6~\x1b[5~").0, [Key::Pages(1), Key::Pages(-1)]);
+        assert_eq!(decode(b"\x1b[H\x1b[4~\x1b[1;5C").0, [Key::Start, Key::End, Key::Other]);
     }
 
     #[test]
     fn half_a_key_is_waited_for() {
-        assert_eq!(keys(b"\x1b"), (vec![Key::Other], false));
-        assert_eq!(keys(b"r\x1b[1;"), (vec![Key::Char('r')], false));
-        // Alt and a letter.
-        assert_eq!(keys(b"\x1br"), (vec![Key::Other, Key::Char('r')], true));
+        assert_eq!(decode(b"\x1b"), (vec![Key::Other], false));
+        assert_eq!(decode(b"r\x1b[1;"), (vec![Key::Char('r')], false));
+        // Alt-r arrives as Escape followed by the letter.
+        assert_eq!(decode(b"\x1br"), (vec![Key::Other, Key::Char('r')], true));
     }
 }

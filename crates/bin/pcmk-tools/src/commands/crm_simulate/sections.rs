@@ -1,0 +1,127 @@
+//! Formats the sections of the output. Each function returns list entries for text, and XML.
+
+use std::sync::Arc;
+
+use ha_xml::Element;
+use pcmk_types::score::readable_score;
+use sched_model::Cluster;
+use scheduler::{Plan, Told};
+use status::{Entry, Only, Planned, Show};
+
+use crate::times::{like_ctime, with_offset};
+
+/// The optional parts of the cluster status.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct StatusSections {
+    /// Pending operations.
+    pub(super) pending: bool,
+    /// Node attributes.
+    pub(super) attributes: bool,
+    /// Fail counts and failed actions.
+    pub(super) failures: bool,
+}
+
+/// The cluster status. `name` is the name of its XML element.
+pub(super) fn cluster_status(
+    cluster: &mut Cluster,
+    name: &'static str,
+    sections: StatusSections,
+) -> (Vec<Entry>, Element) {
+    let only = Only::default();
+    let newer_api = crate::output::api_is_newer();
+    let show = Show { pending: sections.pending, newer_api, ..Show::SIMULATION };
+    let mut entries = status::cluster_status(cluster, &only, show);
+    let mut elements = status::cluster_status_xml(cluster, &only, show);
+    if sections.attributes {
+        append_section(&mut entries, status::attribute_list(cluster, &only, show));
+        elements.extend(status::attribute_list_xml(cluster, &only));
+    }
+    if sections.failures {
+        append_section(&mut entries, status::failure_list(cluster, &only, show, &like_ctime));
+        append_section(&mut entries, status::failed_action_list(cluster, &only, &like_ctime));
+        elements.extend(status::failure_list_xml(cluster, &only, &like_ctime));
+        elements.extend(status::failed_action_list_xml(cluster, &only, &with_offset));
+    }
+    (entries, Element::new(name).with_children(elements))
+}
+
+fn append_section(entries: &mut Vec<Entry>, section: Vec<Entry>) {
+    if !entries.is_empty() && !section.is_empty() {
+        entries.push(Entry::Blank);
+    }
+    entries.extend(section);
+}
+
+/// The scores and the utilization that the scheduler has collected. Its messages appear only in
+/// the text, and not with `quiet`.
+pub(super) fn scores(details: &[Told], quiet: bool) -> (Vec<Entry>, Vec<Element>) {
+    let entries = details.iter().filter_map(|detail| match detail {
+        Told::Message(text) => (!quiet).then(|| Entry::Aside(text.clone())),
+        other => Some(item(other.to_string())),
+    });
+    (entries.collect(), details.iter().filter_map(detail_xml).collect())
+}
+
+fn detail_xml(detail: &Told) -> Option<Element> {
+    let with_amounts = |element: Element, amounts: &sched_model::node::Capacity| {
+        let amount =
+            |(name, value): (&Arc<str>, &i32)| Element::named(name).text(&value.to_string());
+        element.with_children(amounts.iter().map(amount))
+    };
+    Some(match detail {
+        Told::Score { phase, rsc, node, score } => Element::new("node_weight")
+            .with("function", *phase)
+            .with("node", &**node)
+            .with("score", readable_score(*score))
+            .with("id", &**rsc),
+        Told::Promotion { rsc, node, score } => Element::new("promotion_score")
+            .with("id", &**rsc)
+            .with("score", readable_score(*score))
+            .with_opt("node", node.as_deref()),
+        Told::Utilization { phase, rsc, node, taken } => {
+            let element = Element::new("utilization").with("resource", &**rsc);
+            with_amounts(element.with("node", &**node).with("function", *phase), taken)
+        }
+        Told::Capacity { when, node, left } => {
+            let element = Element::new("capacity").with("node", &**node);
+            with_amounts(element.with("comment", *when), left)
+        }
+        Told::Message(_) => return None,
+    })
+}
+
+/// The planned changes of nodes and resources.
+pub(super) fn transition_summary(plan: &mut Plan) -> (Vec<Entry>, Element) {
+    let (mut entries, mut elements) = (Vec::new(), Vec::new());
+    for change in plan.node_changes() {
+        // Upstream only logs a node action that has no reason.
+        let Some(reason) = change.reason else { continue };
+        let (task, node) = (change.task, change.node);
+        entries.push(item(format!("{task} {node} '{reason}'")));
+        let element = Element::new("node_action").with("task", task);
+        elements.push(element.with("node", node).with("reason", reason));
+    }
+    let changes = plan.changes();
+    let cluster = plan.cluster();
+    let name = |node: Option<sched_model::NodeIdx>| node.map(|node| &*cluster[node].name);
+    let lines: Vec<Planned<'_>> = changes
+        .iter()
+        .map(|change| Planned {
+            change: change.change,
+            resource: &cluster[change.rsc].id,
+            role: cluster[change.rsc].role,
+            next_role: cluster[change.rsc].next_role,
+            from: name(change.from),
+            to: name(change.to),
+            reason: change.reason.as_deref(),
+            blocked: change.blocked,
+        })
+        .collect();
+    elements.extend(lines.iter().map(|line| status::planned_xml(line)));
+    entries.extend(status::planned(&lines));
+    (entries, Element::new("actions").with_children(elements))
+}
+
+fn item(text: String) -> Entry {
+    Entry::Item { text, class: None }
+}

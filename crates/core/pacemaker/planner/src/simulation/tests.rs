@@ -1,0 +1,87 @@
+use ha_xml::Document;
+use pcmk_types::{FeatureSet, Task};
+
+use super::history::{AgentSpec, OpResult};
+use super::{NodeChange, SimulatedCib, TicketChange};
+
+fn one_node_cib() -> SimulatedCib {
+    let text = b"<cib epoch='1' num_updates='0'><configuration><nodes>\
+                 <node id='1' uname='one'/></nodes></configuration></cib>";
+    SimulatedCib::new(Document::parse(text).unwrap(), FeatureSet::DEFAULT).with_index_seed(1)
+}
+
+const DUMMY: AgentSpec<'_> =
+    AgentSpec { class: Some("ocf"), provider: Some("systole"), agent_type: Some("Nothing") };
+
+fn start(cib: &mut SimulatedCib, rc: i32, now: i64) {
+    let state = cib.node_state("one", None).unwrap();
+    let history = cib.resource_history(state, "db", "db", &DUMMY).unwrap();
+    let result = OpResult {
+        rsc: "db",
+        task: &Task::Start,
+        interval_ms: 0,
+        rc,
+        expected_rc: 0,
+        exit_reason: "in a test",
+        action: None,
+    };
+    cib.record_result(history, &result, now).unwrap();
+}
+
+fn entries(cib: &SimulatedCib) -> Vec<Vec<Option<&str>>> {
+    let ops = cib.document().root().descendants().filter(|node| node.is("lrm_rsc_op"));
+    let attrs = ["id", "call-id", "rc-code", "exit-reason", "last-rc-change"];
+    ops.map(|op| attrs.iter().map(|name| op.attr(name)).collect()).collect()
+}
+
+#[test]
+fn a_result_is_in_the_history_of_its_node() {
+    let mut cib = one_node_cib();
+    start(&mut cib, 0, 7);
+    start(&mut cib, 0, 8);
+    let one = ["db_last_0", "2", "0", "", "8"].map(Some).to_vec();
+    assert_eq!(entries(&cib), [one]);
+    assert_eq!(cib.document().root().attr("num_updates"), Some("3"));
+}
+
+#[test]
+fn a_failure_has_an_entry_of_its_own() {
+    let mut cib = one_node_cib();
+    start(&mut cib, 1, 7);
+    let of = |id| [id, "1", "1", "in a test", "7"].map(Some).to_vec();
+    assert_eq!(entries(&cib), [of("db_last_failure_0"), of("db_last_0")]);
+}
+
+#[test]
+fn a_fenced_node_has_no_history() {
+    let mut cib = one_node_cib();
+    start(&mut cib, 0, 7);
+    cib.fence_node("one").unwrap();
+    let state = cib.document().root().descendants().find(|node| node.is("node_state"));
+    let state = state.unwrap();
+    assert_eq!((state.attr("crmd"), state.elements().count()), (Some("offline"), 0));
+}
+
+#[test]
+fn nodes_are_known_or_made_known() {
+    let mut cib = one_node_cib();
+    assert!(cib.change_node("two", NodeChange::Up).is_err());
+    cib.add_unknown_nodes();
+    cib.change_node("two", NodeChange::Up).unwrap();
+    assert_eq!(cib.node_id("TWO").as_deref(), Some("two"));
+    let root = cib.document().root();
+    assert_eq!((root.attr("epoch"), root.attr("num_updates")), (Some("2"), Some("2")));
+}
+
+#[test]
+fn tickets_and_fail_counts() {
+    let mut cib = one_node_cib();
+    cib.change_ticket("t", TicketChange::Grant).unwrap();
+    cib.change_ticket("t", TicketChange::Grant).unwrap();
+    assert_eq!(cib.document().root().attr("num_updates"), Some("1"));
+    let state = cib.node_state("one", None).unwrap();
+    cib.set_transient(state, "fail-count-db#start_0", "3").unwrap();
+    assert_eq!(cib.fail_count(state, "fail-count-db#start_0"), 3);
+    let pair = cib.document().root().descendants().find(|node| node.is("nvpair"));
+    assert_eq!(pair.unwrap().attr("id"), Some("1-fail-count-db.start_0"));
+}
