@@ -1,5 +1,5 @@
-//! `crm_resource` without a cluster, beside Debian's: each line in a place of its
-//! own, where actions of agents touch nothing of the machine.
+//! Compares the commands of `crm_resource` that need no cluster with Pacemaker 2.1.5. Each command
+//! line runs in its own namespaces, so that the agents cannot affect the machine.
 
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -9,8 +9,8 @@ use compare::based::Folder;
 
 use crate::beside::words;
 
-/// Agents that behave in all ways, as provider `testing`; without a first line,
-/// of another mode or kind by their names.
+/// The agents of the provider `testing`, which succeed and fail in different ways.
+/// [`install_agents`] makes `noexec` not executable, and `folder` a directory.
 const AGENTS: &[(&str, &str)] = &[
     ("fails", "#!/bin/sh\nexit 1\n"),
     ("silent", "#!/bin/sh\nexit 0\n"),
@@ -34,8 +34,8 @@ const AGENTS: &[(&str, &str)] = &[
     ("folder", ""),
 ];
 
-/// Lines that list and show.
-const QUESTIONS: &[&str] = &[
+/// Command lines that list agents or print metadata.
+const QUERIES: &[&str] = &[
     "--list-standards",
     "--list-ocf-providers",
     "--list-agents ocf",
@@ -89,7 +89,7 @@ const QUESTIONS: &[&str] = &[
     "--output-to=- --list-standards",
 ];
 
-/// Lines that run an action.
+/// Command lines that run an agent.
 const ACTIONS: &[&str] = &[
     "--validate --class ocf --provider pacemaker --agent Dummy",
     "--validate --class ocf --provider pacemaker --agent Dummy --option op_sleep=some",
@@ -146,8 +146,8 @@ const ACTIONS: &[&str] = &[
     "--list --class ocf",
 ];
 
-/// Lines that need a cluster, where there is none.
-const CLUSTER: &[&str] = &[
+/// Command lines that need a cluster. They run without one.
+const CLUSTER_COMMANDS: &[&str] = &[
     "",
     "-L",
     "-l",
@@ -172,44 +172,44 @@ const CLUSTER: &[&str] = &[
     "--output-as=xml --move",
 ];
 
-/// A place for lines: network, processes, `/run` and agents of its own.
-const ROOM: &str = "mount --make-rprivate / && mount -t tmpfs room /run && mkdir /run/up /run/work \
+/// Prepares the namespaces with an empty `/run` and the test agents, and runs the tool.
+const SANDBOX_SCRIPT: &str = "mount --make-rprivate / && mount -t tmpfs room /run && mkdir /run/up /run/work \
     && mount -t overlay -o lowerdir=$0:/usr/lib/ocf/resource.d,upperdir=/run/up,workdir=/run/work room \
        /usr/lib/ocf/resource.d && cd /run && program=$1 && shift && exec -a crm_resource $program \"$@\"";
 
-fn inside(agents: &Path, program: &str, args: &[String]) -> Output {
+fn run_in_sandbox(agents: &Path, program: &str, args: &[String]) -> Output {
     let mut command = Command::new("unshare");
     command.args(["--net", "--mount", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"]);
-    command.args(["bash", "-c", ROOM]).arg(agents).arg(program).args(args);
+    command.args(["bash", "-c", SANDBOX_SCRIPT]).arg(agents).arg(program).args(args);
     command.env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin").output().expect("unshare runs")
 }
 
-fn agents() -> Folder {
+fn install_agents() -> Folder {
     use std::os::unix::fs::PermissionsExt;
-    let folder = Folder::new().expect("a folder");
-    let provider = folder.path().join("testing");
-    std::fs::create_dir(&provider).expect("a folder");
+    let directory = Folder::new().expect("a directory");
+    let provider = directory.path().join("testing");
+    std::fs::create_dir(&provider).expect("a directory");
     for (name, text) in AGENTS {
         let path = provider.join(name);
         if *name == "folder" {
-            std::fs::create_dir(&path).expect("a folder");
+            std::fs::create_dir(&path).expect("a directory");
             continue;
         }
         std::fs::write(&path, text).expect("written");
         let mode = if *name == "noexec" { 0o644 } else { 0o755 };
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).expect("its mode");
     }
-    folder
+    directory
 }
 
-/// What differs, of a line.
+/// Runs a command line with both tools, and describes the difference if there is one.
 fn difference(agents: &Path, line: &str) -> Option<String> {
     let args = words(line);
     let [ours, theirs] =
         [env!("CARGO_BIN_EXE_pcmk-tools"), "/usr/sbin/crm_resource"].map(|program| {
-            let output = inside(agents, program, &args);
+            let output = run_in_sandbox(agents, program, &args);
             let text = |bytes: &[u8]| {
-                // The feature set is each side's own.
+                // The two versions pass different feature sets to agents.
                 String::from_utf8_lossy(bytes).replace("3.19.6", "3.16.1")
             };
             (output.status.code(), text(&output.stdout), text(&output.stderr))
@@ -218,7 +218,7 @@ fn difference(agents: &Path, line: &str) -> Option<String> {
 }
 
 fn compare(lines: &[&str]) {
-    let agents = agents();
+    let agents = install_agents();
     let mut different = String::new();
     for line in lines {
         different.extend(difference(agents.path(), line));
@@ -228,12 +228,12 @@ fn compare(lines: &[&str]) {
 
 #[test]
 fn questions_as_text() {
-    compare(QUESTIONS);
+    compare(QUERIES);
 }
 
 #[test]
 fn questions_as_xml() {
-    let lines = QUESTIONS.iter().filter(|line| !line.starts_with("--output"));
+    let lines = QUERIES.iter().filter(|line| !line.starts_with("--output"));
     let lines: Vec<String> = lines.map(|line| format!("--output-as=xml {line}")).collect();
     compare(&lines.iter().map(String::as_str).collect::<Vec<_>>());
 }
@@ -251,11 +251,11 @@ fn actions_as_xml() {
 
 #[test]
 fn without_a_cluster() {
-    compare(CLUSTER);
+    compare(CLUSTER_COMMANDS);
 }
 
-/// What administrators' shells ask of it.
-const SHELLS: &[&str] = &[
+/// Commands of pcs and crmsh that call `crm_resource`.
+const SHELL_COMMANDS: &[&str] = &[
     "pcs resource standards",
     "pcs resource agents ocf:pacemaker",
     "pcs resource describe ocf:heartbeat:IPaddr2",
@@ -265,13 +265,13 @@ const SHELLS: &[&str] = &[
     "crm ra info ocf:pacemaker:Dummy",
 ];
 
-/// The same on a machine where our tool is in the place of Debian's.
-fn of_shell(line: &str, with_ours: bool) -> (Option<i32>, String, String) {
-    let place = if with_ours { "mount --bind $1 /usr/sbin/crm_resource && " } else { "" };
+/// Runs a command of a cluster shell, optionally with Systole's tool mounted over upstream's.
+fn run_shell(line: &str, with_systole: bool) -> (Option<i32>, String, String) {
+    let mount = if with_systole { "mount --bind $1 /usr/sbin/crm_resource && " } else { "" };
     let script = format!(
-        "mount --make-rprivate / && mount -t tmpfs room /run && {place} shift && exec \"$@\""
+        "mount --make-rprivate / && mount -t tmpfs room /run && {mount} shift && exec \"$@\""
     );
-    let home = Folder::new().expect("a folder");
+    let home = Folder::new().expect("a directory");
     let mut command = Command::new("unshare");
     command.args(["--net", "--mount", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"]);
     command.args(["bash", "-c", &script, "bash", env!("CARGO_BIN_EXE_pcmk-tools")]);
@@ -285,8 +285,8 @@ fn of_shell(line: &str, with_ours: bool) -> (Option<i32>, String, String) {
 #[test]
 fn shells_see_no_difference() {
     let mut different = String::new();
-    for line in SHELLS {
-        let (ours, theirs) = (of_shell(line, true), of_shell(line, false));
+    for line in SHELL_COMMANDS {
+        let (ours, theirs) = (run_shell(line, true), run_shell(line, false));
         if ours != theirs {
             different.push_str(&format!("{line}\n  ours   {ours:?}\n  theirs {theirs:?}\n"));
         }
@@ -294,7 +294,7 @@ fn shells_see_no_difference() {
     assert!(different.is_empty(), "{different}");
 }
 
-/// What the reference does not tell: what led the scheduler to it.
+/// `--explain` gives the scheduler's reasons, which upstream cannot.
 #[test]
 fn why_a_resource_stays_stopped_is_explained() {
     let cib = |more: &str| {
@@ -310,28 +310,28 @@ fn why_a_resource_stays_stopped_is_explained() {
         )
     };
     let ban = "<rsc_location id=\"keep-away\" rsc=\"web\" node=\"n1\" score=\"-INFINITY\"/>";
-    let folder = Folder::new().expect("a folder");
+    let directory = Folder::new().expect("a directory");
     for (name, text) in [("in.xml", cib(ban)), ("free.xml", cib(""))] {
-        std::fs::write(folder.path().join(name), text).expect("a file");
+        std::fs::write(directory.path().join(name), text).expect("a file");
     }
-    let said = |tool: &str, line: &str, file: &str| {
+    let stdout_of = |tool: &str, line: &str, file: &str| {
         let mut command = Command::new(crate::OURS);
-        command.arg0(tool).args(line.split(' ')).env("CIB_file", folder.path().join(file));
+        command.arg0(tool).args(line.split(' ')).env("CIB_file", directory.path().join(file));
         String::from_utf8(command.output().expect("it runs").stdout).expect("text")
     };
-    let why = said("crm_resource", "--why -r web --explain", "in.xml");
+    let why = stdout_of("crm_resource", "--why -r web --explain", "in.xml");
     assert!(why.starts_with("Resource web is not running\n"), "{why}");
     assert!(why.contains("location constraint keep-away bans it from n1."), "{why}");
-    assert_eq!(said("crm_resource", "-r web --explain", "in.xml"), why);
+    assert_eq!(stdout_of("crm_resource", "-r web --explain", "in.xml"), why);
     let cloned = cib("").replace("<primitive", "<clone id=\"c\"><primitive");
     let cloned = cloned.replace("</resources>", "</clone></resources>");
     let cloned = cloned.replace("</nodes>", "<node id=\"2\" uname=\"n2\"/></nodes>");
-    std::fs::write(folder.path().join("clone.xml"), cloned).expect("a file");
-    let all = said("crm_resource", "-r web --explain", "clone.xml");
+    std::fs::write(directory.path().join("clone.xml"), cloned).expect("a file");
+    let all = stdout_of("crm_resource", "-r web --explain", "clone.xml");
     assert!(all.contains("* web:0 is ") && all.contains("* web:1 is "), "{all}");
-    let shown = said("crm_mon", "-1 --explain", "in.xml");
+    let shown = stdout_of("crm_mon", "-1 --explain", "in.xml");
     assert!(shown.contains("\nExplanation:\n  * web is stopped") && shown.contains("keep-away"));
-    let shown = said("crm_mon", "--output-as=xml --explain", "in.xml");
+    let shown = stdout_of("crm_mon", "--output-as=xml --explain", "in.xml");
     assert!(shown.contains("<explanation>") && shown.contains("keep-away"), "{shown}");
-    assert!(!said("crm_mon", "-1 --explain", "free.xml").contains("Explanation"));
+    assert!(!stdout_of("crm_mon", "-1 --explain", "free.xml").contains("Explanation"));
 }

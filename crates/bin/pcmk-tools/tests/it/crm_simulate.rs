@@ -1,12 +1,11 @@
-//! `crm_simulate` beside Debian's 2.1.5: command lines, changes and failures from seeds on
-//! small clusters, the files that are saved, the live CIB.
+//! Compares `crm_simulate` with that of Pacemaker 2.1.5: fixed command lines, random events and
+//! failures on a small cluster, the saved files, and the live CIB.
 //!
-//! Behaviour is that of 2.1.9. What [`known`] makes alike are changes between the two:
-//! titles (1e4a0be89d), names of phases (ed9063b39d, 301c728721, 0c5b7392ac), values of fail
-//! counts (ce3a9863df), the word on unchecked CIBs (f45a727c1c), what is said of failures
-//! (774d6cb66b) and of `on-fail` (5c8b1bc0f3). Titles where scores are
-//! printed (967701673c) and what is said of input that is no XML (e4b9104b61) are left out
-//! of the comparison.
+//! Systole follows 2.1.9, so [`normalize`] and [`comparable`] remove what upstream changed in
+//! between: titles (1e4a0be89d), names of scheduler phases (ed9063b39d, 301c728721, 0c5b7392ac),
+//! values of fail counts (ce3a9863df), the warning about unvalidated CIBs (f45a727c1c), and the
+//! messages about failures (774d6cb66b) and `on-fail` (5c8b1bc0f3). The titles above scores
+//! (967701673c) and the message for input that is not XML (e4b9104b61) are not compared.
 
 use compare::based::{Mode, Setup};
 use sansio::Rng;
@@ -90,8 +89,8 @@ const LINES: &[&str] = &[
     "-x in.xml -S -F g1_stop_0@n1=1 -Q",
 ];
 
-/// What stays of output, with what the versions say differently made alike.
-fn known(text: &str) -> String {
+/// Removes the differences between the two versions, and the current time, from an output.
+fn normalize(text: &str) -> String {
     let text = text
         .replace("Allocation Scores", "Assignment Scores")
         .replace("pcmk__finalize_assignment", "pcmk__assign_resource")
@@ -107,12 +106,13 @@ fn known(text: &str) -> String {
              'maybe' is not valid",
             "(unpack_operation) \terror: Resource p1: Unknown failure type (maybe)",
         );
-    let text = without_marks(&crate::beside::known(&text));
-    without_clock(&without_recent(&text))
+    let text = without_scheduler_attrs(&crate::beside::known(&text));
+    without_timestamps(&without_recent_dates(&text))
 }
 
-/// The reference saves its input with marks that its scheduler makes at failures.
-fn without_marks(text: &str) -> String {
+/// Removes the attributes that upstream's scheduler adds to the entries of failures, which end up
+/// in its saved input.
+fn without_scheduler_attrs(text: &str) -> String {
     let mut out = String::new();
     for line in text.lines() {
         let marked = line.split_once(" uname=\"").filter(|_| line.contains("<lrm_rsc_op "));
@@ -124,8 +124,8 @@ fn without_marks(text: &str) -> String {
     out
 }
 
-/// Without failures of now, as they are written for people; those of the input are of 2020.
-fn without_recent(text: &str) -> String {
+/// Blanks the formatted times of simulated failures. Those of the input are from 2020, and stay.
+fn without_recent_dates(text: &str) -> String {
     let marks = ["last-rc-change='", "last-failure='", "last-rc-change=\"2", "last-failure=\""];
     marks.iter().fold(text.to_owned(), |text, mark| {
         let mut parts = text.split(mark);
@@ -138,8 +138,8 @@ fn without_recent(text: &str) -> String {
     })
 }
 
-/// Without moments of these years: numbers of ten digits that begin with 17 or 18.
-fn without_clock(text: &str) -> String {
+/// Replaces current Unix timestamps, which have ten digits and begin with 17 or 18.
+fn without_timestamps(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut digits = String::new();
     for c in text.chars().chain(['\0']) {
@@ -147,9 +147,9 @@ fn without_clock(text: &str) -> String {
             digits.push(c);
             continue;
         }
-        let is_moment =
+        let is_timestamp =
             digits.len() == 10 && (digits.starts_with("17") || digits.starts_with("18"));
-        out.push_str(if is_moment { "NOW" } else { &digits });
+        out.push_str(if is_timestamp { "NOW" } else { &digits });
         digits.clear();
         out.push(c);
     }
@@ -157,22 +157,22 @@ fn without_clock(text: &str) -> String {
     out
 }
 
-/// What the schema refuses, and what we add to the reference's words, is not compared.
+/// Normalizes a result, and drops the validation errors and the messages that only one side prints.
 fn comparable(did: &Did) -> Did {
-    let is_own = |line: &str| {
+    let is_ignored = |line: &str| {
         line.contains("validity error")
             || line.starts_with("crm_simulate: ")
             || line.contains("Triggered fatal assertion")
             || line.starts_with("Schema validation of configuration is disabled")
             || line.starts_with("Cannot upgrade configuration")
     };
-    let err: Vec<&str> = did.err.lines().filter(|line| !is_own(line)).collect();
-    let err = known(&err.join("\n"));
-    let files = did.files.iter().map(|(name, text)| (name.clone(), known(text))).collect();
-    Did { out: known(&did.out), err, files, code: did.code }
+    let err: Vec<&str> = did.err.lines().filter(|line| !is_ignored(line)).collect();
+    let err = normalize(&err.join("\n"));
+    let files = did.files.iter().map(|(name, text)| (name.clone(), normalize(text))).collect();
+    Did { out: normalize(&did.out), err, files, code: did.code }
 }
 
-fn files(place: &Place) {
+fn write_inputs(place: &Place) {
     place.put("in.xml", CIB);
     place.put("none.xml", &CIB.replace("pacemaker-3.7", "none"));
     place.put("old.xml", &CIB.replace("pacemaker-3.7", "pacemaker-2.10"));
@@ -197,7 +197,7 @@ fn differences(lines: &[String], input: &str) -> Vec<String> {
     let mut different = Vec::new();
     for line in lines {
         let both = Both::new();
-        both.0.iter().for_each(files);
+        both.0.iter().for_each(write_inputs);
         if line.contains("_start_0@") {
             // 2.1.5 counts a failed start as 1, which is right only with this option.
             both.put("in.xml", &with_retried_starts());
@@ -219,8 +219,8 @@ fn command_lines() {
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
 }
 
-/// A command line from a seed.
-fn line(rng: &mut Rng) -> String {
+/// Generates a random command line.
+fn random_line(rng: &mut Rng) -> String {
     let nodes = ["n1", "n2", "n3"];
     // 2.1.5 miscounts failed stops, so `failures_are_counted_as_in_a_cluster` covers them.
     let operations = ["monitor_0", "monitor_10000", "start_0", "start_0", "promote_0"];
@@ -255,13 +255,13 @@ fn line(rng: &mut Rng) -> String {
     line
 }
 
-/// `CRM_SIMULATE_SEED` and `CRM_SIMULATE_COUNT` say which command lines, and how many.
+/// `CRM_SIMULATE_SEED` and `CRM_SIMULATE_COUNT` set the seed and the number of command lines.
 #[test]
 fn changes_and_failures_from_a_seed() {
     let number = |name| std::env::var(name).ok().and_then(|text| text.parse().ok());
     let mut rng = Rng::new(number("CRM_SIMULATE_SEED").unwrap_or(1));
     let count = number("CRM_SIMULATE_COUNT").unwrap_or(25);
-    let lines: Vec<String> = (0..count).map(|_| line(&mut rng)).collect();
+    let lines: Vec<String> = (0..count).map(|_| random_line(&mut rng)).collect();
     let different = differences(&lines, "");
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
 }
@@ -312,7 +312,7 @@ fn nobody_serves_or_nothing_can_be_read() {
             assert_eq!(did.code, Some(code), "{line}: {did:?}");
         }
     }
-    // The reference's 2.1.5 goes on without a document and ends with an assertion.
+    // Pacemaker 2.1.5 continues without a document and fails an assertion, so only Systole is run.
     let did = both.0[0].run("crm_simulate", &words("-x nothing.xml"), "");
     assert_eq!(did.code, Some(65), "{did:?}");
     assert!(did.err.contains("Could not read input XML: Bad input value provided"), "{did:?}");
@@ -324,15 +324,15 @@ fn nobody_serves_or_nothing_can_be_read() {
 fn a_folder_is_profiled() {
     let both = Both::new();
     for place in &both.0 {
-        let folder = place.path().join("cases");
-        std::fs::create_dir(&folder).expect("made");
+        let directory = place.path().join("cases");
+        std::fs::create_dir(&directory).expect("made");
         for name in ["a.xml", "b.xml", ".c.xml", "d.txt"] {
-            std::fs::write(folder.join(name), CIB).expect("written");
+            std::fs::write(directory.join(name), CIB).expect("written");
         }
         let run = |line: &str| {
             let did = place.command_of("crm_simulate").args(words(line)).output().expect("runs");
             let out = String::from_utf8_lossy(&did.stdout).into_owned();
-            // How long it took is not compared.
+            // The durations are not compared.
             let is_time = |c: char| c.is_ascii_digit() || c == '.';
             let lines = out.lines().map(|line| match line.split_once(" ... ") {
                 Some((what, took)) => format!("{what} ... {}", took.trim_start_matches(is_time)),
@@ -350,7 +350,7 @@ fn a_folder_is_profiled() {
     }
 }
 
-/// A score as it is written.
+/// Parses a printed score.
 fn number(text: &str) -> i32 {
     match text.trim_start_matches('+') {
         "INFINITY" => 1_000_000,
@@ -369,7 +369,7 @@ fn contributions_add_up_to_the_scores_that_are_printed() {
     assert_eq!(did.code, Some(0), "{did:?}");
     let document = ha_xml::Document::parse(did.out.as_bytes()).expect("well-formed");
     let weights: Vec<_> = document.root().descendants().filter(|e| e.is("node_weight")).collect();
-    let explanation = document.root().child("explanation").expect("asked for");
+    let explanation = document.root().child("explanation").expect("requested");
     let mut compared = 0;
     for resource in explanation.elements().filter(|e| e.is("resource")) {
         for node in resource.elements().filter(|e| e.is("node")) {
@@ -382,14 +382,19 @@ fn contributions_add_up_to_the_scores_that_are_printed() {
                 },
                 (None, set) => number(set.expect("one of both")),
             });
-            // The last time counts, and what an instance had when it was told for its clone.
-            let told = weights.iter().rev().find(|weight| {
+            // A score may be printed several times. Take the last one from the same scheduler
+            // phase.
+            let printed = weights.iter().rev().find(|weight| {
                 weight.attr("id") == resource.attr("id")
                     && weight.attr("node") == node.attr("name")
                     && weight.attr("function") == resource.attr("function")
             });
-            let Some(told) = told else { continue };
-            assert_eq!(sum, number(told.attr("score").expect("told")), "{resource:?} {node:?}");
+            let Some(printed) = printed else { continue };
+            assert_eq!(
+                sum,
+                number(printed.attr("score").expect("a score")),
+                "{resource:?} {node:?}"
+            );
             compared += 1;
         }
     }
@@ -462,7 +467,7 @@ fn node_names_are_case_insensitive() {
         let did =
             place.run("crm_simulate", &words(&format!("-x in.xml -I saved.xml {change}")), "");
         assert_eq!(did.code, Some(0), "{change}: {did:?}");
-        known(&did.files["saved.xml"])
+        normalize(&did.files["saved.xml"])
     };
     for change in ["-u N1", "-d N2", "-f N2", "-i p1_monitor_10000@N1=7"] {
         assert_eq!(saved(change), saved(&change.to_lowercase()), "{change}");

@@ -1,6 +1,7 @@
-//! What `crm_resource` changes for a while it takes back, and nothing else.
+//! `crm_resource --restart` reverts its temporary changes to the configuration, and nothing else.
 //!
-//! On a file nothing ever stops: a restart runs out of time, and cleans up as one that succeeds.
+//! With a CIB file no resource ever stops, so each restart times out. It then cleans up in the same
+//! way as after a success.
 
 use crate::beside::{Place, Side, words};
 
@@ -51,11 +52,17 @@ fn roles_and_constraints_are_as_before() {
         ("--move -r k -N n2 --lifetime 1h", 64),
     ] {
         let place = place();
-        let wishes =
+        let configuration =
             || place.run("cibadmin", &words("-Q -A //resources//nvpair|//rsc_location"), "").out;
-        let before = wishes();
+        let before = configuration();
         assert!(before.contains("g2-r") && before.contains("cli-prefer-k"), "{before}");
         let did = place.run("crm_resource", &words(&format!("-T 100ms {line}")), "");
-        assert_eq!((did.code, wishes()), (Some(code), before), "{line}: {}{}", did.out, did.err);
+        assert_eq!(
+            (did.code, configuration()),
+            (Some(code), before),
+            "{line}: {}{}",
+            did.out,
+            did.err
+        );
     }
 }

@@ -1,7 +1,7 @@
-//! What is planned is enough: when a transition has been run in thought, and what it leads to
-//! after it, nothing new is left to be done.
+//! Checks that a random cluster settles: after a few simulated transitions, the scheduler plans
+//! nothing new.
 //!
-//! `SYSTOLE_SCHED_SEEDS` says how many clusters there are, for longer campaigns.
+//! For a longer campaign, set `SYSTOLE_SCHED_SEEDS` to the number of clusters.
 
 use std::path::Path;
 
@@ -10,68 +10,68 @@ use sched_cases::campaign::invented;
 
 use crate::{OURS, run};
 
-/// How many transitions there may be: what runs on a remote node is seen once its connection
-/// is there, and what had failed is tried again.
-const TRANSITIONS: usize = 9;
+/// One transition may not be enough: resources on a remote node are probed only after its
+/// connection has started, and failed actions are retried.
+const MAX_TRANSITIONS: usize = 9;
 
-/// What becomes of a cluster.
-enum End {
-    /// Nothing is left to be done after so many transitions.
+enum Outcome {
+    /// The cluster is idle after this many transitions.
     Settled(usize),
-    /// The same comes again and again: what leaves no trace in a transition that is only
-    /// thought, as operations that are cancelled and failures that are forgotten, or orders and
-    /// colocations that nothing can satisfy. So it is with the reference.
-    Same,
-    /// There is always something else to do.
-    Restless,
-    /// Actions wait for each other in a circle, as orders may ask for.
-    Circle,
+    /// A transition repeats, as it does with upstream. Either its actions leave no trace in a
+    /// simulation, such as cancellations and the clearing of failures, or the constraints cannot be
+    /// satisfied.
+    Repeats,
+    /// Every transition differs from all earlier ones.
+    NeverSettles,
+    /// Order constraints make actions wait for each other.
+    OrderingLoop,
 }
 
 #[test]
 fn transitions_come_to_an_end() {
-    let asked = std::env::var("SYSTOLE_SCHED_SEEDS").ok().and_then(|text| text.parse().ok());
-    let asked = asked.unwrap_or(60);
-    let folder = Folder::new().expect("a folder");
-    let (mut settled, mut same, mut circles, mut restless) = (0, 0, 0, Vec::new());
-    for seed in 0..asked {
-        match transitions(folder.path(), &invented(seed).text()) {
-            End::Settled(0) => {}
-            End::Settled(_) => settled += 1,
-            End::Same => same += 1,
-            End::Circle => circles += 1,
-            End::Restless => restless.push(seed),
+    let seeds = std::env::var("SYSTOLE_SCHED_SEEDS").ok().and_then(|text| text.parse().ok());
+    let seeds = seeds.unwrap_or(60);
+    let scratch = Folder::new().expect("a directory");
+    let (mut settled, mut repeating, mut loops, mut unsettled) = (0, 0, 0, Vec::new());
+    for seed in 0..seeds {
+        match transitions(scratch.path(), &invented(seed).text()) {
+            Outcome::Settled(0) => {}
+            Outcome::Settled(_) => settled += 1,
+            Outcome::Repeats => repeating += 1,
+            Outcome::OrderingLoop => loops += 1,
+            Outcome::NeverSettles => unsettled.push(seed),
         }
     }
-    assert!(restless.is_empty(), "there is always something else to do: seeds {restless:?}");
-    assert!(settled > asked / 4, "{settled} settled, {same} repeat, {circles} circles");
+    assert!(unsettled.is_empty(), "there is always something else to do: seeds {unsettled:?}");
+    assert!(settled > seeds / 4, "{settled} settled, {repeating} repeat, {loops} circles");
 }
 
-/// Runs transitions until none is needed, or one comes again.
-fn transitions(folder: &Path, cib: &str) -> End {
-    let [input, output, graph] = ["in.xml", "out.xml", "graph.xml"].map(|name| folder.join(name));
+/// Simulates transitions until one is empty or repeats an earlier one.
+fn transitions(scratch: &Path, cib: &str) -> Outcome {
+    let [input, output, graph] = ["in.xml", "out.xml", "graph.xml"].map(|name| scratch.join(name));
     std::fs::write(&input, cib).expect("a file");
     let mut seen = Vec::new();
-    for count in 0..=TRANSITIONS {
+    for count in 0..=MAX_TRANSITIONS {
         let [from, to, plan] = [&input, &output, &graph].map(|path| path.to_str().expect("a name"));
-        let said = run(OURS, "crm_simulate", &["-x", from, "-SQ", "-O", to, "-G", plan]);
-        let error = String::from_utf8_lossy(&said.stderr);
+        let result = run(OURS, "crm_simulate", &["-x", from, "-SQ", "-O", to, "-G", plan]);
+        let error = String::from_utf8_lossy(&result.stderr);
         if error.contains("An invalid transition was produced") {
-            return End::Circle;
+            return Outcome::OrderingLoop;
         }
-        assert!(said.status.success(), "{error}");
+        assert!(result.status.success(), "{error}");
         let plan = std::fs::read_to_string(&graph).expect("a graph");
         if !plan.contains("<rsc_op ") && !plan.contains("<crm_event ") {
-            return End::Settled(count);
+            return Outcome::Settled(count);
         }
-        // Among the parameters are numbers of calls.
-        let done: Vec<&str> = plan.lines().filter(|line| !line.contains("<attributes ")).collect();
-        let done = done.join("\n");
-        if seen.contains(&done) {
-            return End::Same;
+        // The attributes contain call IDs, which differ in each transition.
+        let actions: Vec<&str> =
+            plan.lines().filter(|line| !line.contains("<attributes ")).collect();
+        let actions = actions.join("\n");
+        if seen.contains(&actions) {
+            return Outcome::Repeats;
         }
-        seen.push(done);
+        seen.push(actions);
         std::fs::rename(&output, &input).expect("the next input");
     }
-    End::Restless
+    Outcome::NeverSettles
 }

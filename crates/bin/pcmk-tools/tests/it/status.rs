@@ -1,14 +1,15 @@
-//! `crm_mon` and `crm_resource` on files, beside Debian's; XML also by both schemas.
+//! Compares `crm_mon` and `crm_resource` on CIB files with Pacemaker 2.1.5, and validates their XML
+//! output against the API schemas of both versions.
 //!
-//! The recorded inputs of the scheduler are `cargo xtask beside`'s.
+//! `cargo xtask beside` does the comparison on the recorded scheduler inputs.
 
 use crate::beside::{Both, Did, Place, Side, judge, known, words};
 
 const CIB: &str = include_str!("simulate.xml");
-const DEBIANS: &str = "/usr/share/pacemaker/api/api-result.rng";
+const UPSTREAM_SCHEMA: &str = "/usr/share/pacemaker/api/api-result.rng";
 
-/// What is shown.
-const SHOWN: &[&str] = &[
+/// Command lines that only read the CIB.
+const QUERIES: &[&str] = &[
     "crm_mon -1",
     "crm_mon -1 -r -R -A -f -o -t -c -L",
     "crm_mon -1 -n",
@@ -58,7 +59,8 @@ const SHOWN: &[&str] = &[
     "crm_resource --digests -r p1 -N n1 a=b",
 ];
 
-/// What changes the file, one after another. Debian's breaks down on `--cleanup` with a file.
+/// Command lines that change the file, to be run in this order. Pacemaker 2.1.5 crashes on
+/// `--cleanup` with a file.
 const CHANGES: &[&str] = &[
     "crm_resource -r p1 -p some -v value",
     "crm_resource -r p1 -g some",
@@ -93,33 +95,34 @@ fn both() -> Both {
     both
 }
 
-/// Without the moment when it was asked, and why a schema refuses.
-fn timeless(text: &str) -> String {
-    let shown = |line: &str| {
+/// Removes the current time and the details of validation errors from an output.
+fn normalize(text: &str) -> String {
+    let is_compared = |line: &str| {
         let marks = ["Last updated:", "<last_update ", "validity error"];
         let is_listing = line.trim_start().starts_with(|c: char| c.is_ascii_digit());
         !is_listing && !marks.iter().any(|mark| line.contains(mark))
     };
-    let lines = text.lines().filter(|line| shown(line));
-    // Tickets stand as in 2.1.9.
+    let lines = text.lines().filter(|line| is_compared(line));
+    // Systole formats tickets as 2.1.9 does.
     let lines = lines.map(|line| known(line).replace("t\trevoked", "t: revoked"));
     // 2.1.9 ends this sentence of the warning about a ban with a period.
     lines.map(|line| line.replace("appropriate tool.", "appropriate tool") + "\n").collect()
 }
 
-fn plain(did: Did) -> Did {
-    let files = did.files.into_iter().map(|(name, text)| (name, timeless(&text))).collect();
-    Did { out: timeless(&did.out), err: timeless(&did.err), files, ..did }
+fn comparable(did: Did) -> Did {
+    let files = did.files.into_iter().map(|(name, text)| (name, normalize(&text))).collect();
+    Did { out: normalize(&did.out), err: normalize(&did.err), files, ..did }
 }
 
-fn compare(both: &Both, lines: &[&str], more: &str) {
+fn compare(both: &Both, lines: &[&str], suffix: &str) {
     let mut different = String::new();
     for line in lines {
-        let all = words(&format!("{line}{more}"));
+        let all = words(&format!("{line}{suffix}"));
         let (tool, args) = all.split_first().expect("a tool");
-        let [ours, theirs] = both.each(|place| plain(place.run(tool, args, "")));
+        let [ours, theirs] = both.each(|place| comparable(place.run(tool, args, "")));
         if ours != theirs {
-            different.push_str(&format!("{line}{more}\n  ours   {ours:?}\n  theirs {theirs:?}\n"));
+            different
+                .push_str(&format!("{line}{suffix}\n  ours   {ours:?}\n  theirs {theirs:?}\n"));
         }
     }
     assert!(different.is_empty(), "{different}");
@@ -127,13 +130,13 @@ fn compare(both: &Both, lines: &[&str], more: &str) {
 
 #[test]
 fn what_is_shown_is_the_same() {
-    compare(&both(), SHOWN, "");
+    compare(&both(), QUERIES, "");
 }
 
 #[test]
 fn what_is_shown_is_the_same_as_xml() {
     let lines: Vec<&str> =
-        SHOWN.iter().copied().filter(|line| line.starts_with("crm_resource")).collect();
+        QUERIES.iter().copied().filter(|line| line.starts_with("crm_resource")).collect();
     compare(&both(), &lines, " --output-as=xml");
 }
 
@@ -147,7 +150,7 @@ fn changes_are_the_same_as_xml() {
     compare(&both(), CHANGES, " --output-as=xml");
 }
 
-/// What Debian's tools do not answer, or not yet as XML.
+/// Command lines that Pacemaker 2.1.5 does not support, or not with XML output.
 const NEWER: &[&str] = &[
     "crm_attribute --list-options=cluster",
     "crm_attribute --list-options=nothing",
@@ -181,18 +184,18 @@ const NEWER: &[&str] = &[
     "stonith_admin --validate --agent=fence_dummy --option mode=fail",
 ];
 
-/// Our own schema has judged each answer already.
+/// The test helper that runs a tool has already validated each output against Systole's schema.
 #[test]
 fn xml_is_as_the_schemas_say() {
     let both = both();
-    let lines = SHOWN.iter().chain(CHANGES).filter(|line| !line.contains("output"));
+    let lines = QUERIES.iter().chain(CHANGES).filter(|line| !line.contains("output"));
     for line in lines.chain(NEWER) {
         let all = words(&format!("{line} --output-as=xml"));
-        let said = both.0[0].run(&all[0], &all[1..], "").out;
+        let xml = both.0[0].run(&all[0], &all[1..], "").out;
         let is_new = NEWER.contains(line);
-        assert!(!is_new || said.starts_with("<pacemaker-result"), "{line}: {said}");
-        if !is_new && said.starts_with("<pacemaker-result") {
-            judge(line, DEBIANS, &said);
+        assert!(!is_new || xml.starts_with("<pacemaker-result"), "{line}: {xml}");
+        if !is_new && xml.starts_with("<pacemaker-result") {
+            judge(line, UPSTREAM_SCHEMA, &xml);
         }
     }
 }

@@ -1,10 +1,9 @@
-//! Where Pacemaker 2.1.9 says something otherwise than Debian's 2.1.5, ours says it as 2.1.9
-//! does. Each change of the reference is named by its commit; `cargo xtask beside` takes the
-//! same ones out of its comparison.
+//! Where the output of Pacemaker 2.1.9 differs from that of 2.1.5, Systole follows 2.1.9. Each test
+//! names the upstream commits. `cargo xtask beside` excludes the same changes from its comparison.
 
 use crate::beside::{Place, Side, words};
 
-/// The cluster of the other tests, with all in it that the versions tell differently.
+/// The cluster of `simulate.xml`, extended with everything that the two versions print differently.
 fn place() -> Place {
     let place = Place::new(Side::Ours);
     let rule = "<rsc_location id=\"l3\" rsc=\"p1\"><rule id=\"r\" score=\"-5\" boolean-op=\"or\">\
@@ -47,7 +46,7 @@ fn place() -> Place {
     place
 }
 
-fn says(line: &str) -> String {
+fn stdout_of(line: &str) -> String {
     let mut place = place();
     place.set("CIB_file", "cib.xml");
     place.set("LC_ALL", "C");
@@ -60,16 +59,16 @@ fn says(line: &str) -> String {
 #[test]
 fn resources_are_in_maintenance_and_have_descriptions() {
     // 87ad7d1da5, 104abca63c; 2a2aeb4d03
-    let text = says("crm_mon -1 -r -R");
+    let text = stdout_of("crm_mon -1 -r -R");
     assert!(text.contains("(maintenance)") || text.contains(", maintenance)"), "{text}");
     assert!(text.contains("Resource Group: g (my own):"), "{text}");
-    assert!(says("crm_resource -L").contains("Resource Group: g (my own):"));
+    assert!(stdout_of("crm_resource -L").contains("Resource Group: g (my own):"));
 }
 
 #[test]
 fn failures_without_keys_are_told_apart_and_whole_minutes_are_minutes() {
     // 4c93005a14; 6d44208906
-    let text = says("crm_mon -1");
+    let text = stdout_of("crm_mon -1");
     assert!(text.contains("p2 1m-interval monitor on n2 returned 'error'"), "{text}");
     assert!(text.contains("p2 10s-interval monitor on n2 returned 'error'"), "{text}");
 }
@@ -77,7 +76,7 @@ fn failures_without_keys_are_told_apart_and_whole_minutes_are_minutes() {
 #[test]
 fn a_node_that_leaves_has_no_version() {
     // 585f084127
-    let text = says("crm_mon -1 -R");
+    let text = stdout_of("crm_mon -1 -R");
     assert!(text.contains("* Node n2 (2): online, feature set <3.15.1"), "{text}");
     assert!(text.contains("* Node n3 (3): pending\n"), "{text}");
 }
@@ -85,20 +84,21 @@ fn a_node_that_leaves_has_no_version() {
 #[test]
 fn the_last_node_of_a_rule_comes_first() {
     // 9dfea5a36b
-    let text = says("crm_mon -1 -L");
+    let text = stdout_of("crm_mon -1 -L");
     let at = |node: &str| text.find(&format!("r\tprevents p1 from running on {node}"));
     let places = ["n3", "n2", "n1"].map(at);
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{text}");
 }
 
-/// The second node's state, and where options begin, in the cluster of the other tests.
+/// Anchors in `simulate.xml`: the state of the second node, and the starts of two attribute sets.
 const STATE: &str = "<node_state id=\"2\" uname=\"n2\" in_ccm=\"true\" crmd=\"online\" join=\"member\" \
                      expected=\"member\"/>";
 const OPTIONS: &str = "<cluster_property_set id=\"o\">";
-const OF_P2: &str = "<meta_attributes id=\"p2-ma\">";
+const P2_META: &str = "<meta_attributes id=\"p2-ma\">";
 
-/// What `crm_mon` says of that cluster, with another state and more options.
-fn seen(state: &str, more: &[(&str, (&str, &str))]) -> String {
+/// The output of `crm_mon` if the second node has `state`, and each pair in `more` is added after
+/// its anchor.
+fn status_with(state: &str, more: &[(&str, (&str, &str))]) -> String {
     let mut cib = include_str!("simulate.xml").replace(STATE, state);
     for (at, (name, value)) in more {
         let option = format!("{at}<nvpair id=\"more-{name}\" name=\"{name}\" value=\"{value}\"/>");
@@ -114,7 +114,8 @@ fn seen(state: &str, more: &[(&str, (&str, &str))]) -> String {
     did.out
 }
 
-/// A state of the second node with operations of a resource there.
+/// A state of the second node with a history of one resource. Each operation has the suffix of its
+/// entry's ID, its task, and `STATUS:RC`.
 fn history(rsc: &str, operations: &[(&str, &str, &str)]) -> String {
     let uuid = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
     let mut entries = String::new();
@@ -141,20 +142,20 @@ fn history(rsc: &str, operations: &[(&str, &str, &str)]) -> String {
 fn states_of_nodes_say_since_when() {
     // 1950cab269
     let since = STATE.replace("\"true\"", "\"1700000000\"").replace("online", "1700000001");
-    let text = seen(&since, &[]);
+    let text = status_with(&since, &[]);
     assert!(text.contains("* Online: [ n1 n2 n3 ]"), "{text}");
 }
 
 #[test]
 fn a_node_that_joins_is_pending_until_its_time_is_over() {
     // 00dd1989fd: its name may not be known yet
-    let text = seen("<node_state id=\"2\" in_ccm=\"true\" crmd=\"offline\"/>", &[]);
+    let text = status_with("<node_state id=\"2\" in_ccm=\"true\" crmd=\"offline\"/>", &[]);
     assert!(text.contains("* Node n2: pending\n"), "{text}");
     // b1947fea3e
     let long_ago = "<node_state id=\"2\" in_ccm=\"1700000000\" crmd=\"0\"/>";
-    let text = seen(long_ago, &[]);
+    let text = status_with(long_ago, &[]);
     assert!(text.contains("* Node n2: pending\n"), "{text}");
-    let text = seen(long_ago, &[(OPTIONS, ("node-pending-timeout", "5min"))]);
+    let text = status_with(long_ago, &[(OPTIONS, ("node-pending-timeout", "5min"))]);
     assert!(text.contains("* Node n2: UNCLEAN (online)\n"), "{text}");
 }
 
@@ -164,9 +165,9 @@ fn a_failure_that_has_expired_blocks_nothing() {
     let failed = history("p2", &[("last_0", "stop", "0:4"), ("last_failure_0", "stop", "0:4")]);
     // The first value of an option counts.
     let without_fencing = (OPTIONS, ("stonith-enabled", "false"));
-    let text = seen(&failed, &[without_fencing]);
+    let text = status_with(&failed, &[without_fencing]);
     assert!(text.contains("p2\t(ocf:heartbeat:Dummy):\t FAILED n2 (blocked)"), "{text}");
-    let text = seen(&failed, &[without_fencing, (OF_P2, ("failure-timeout", "1min"))]);
+    let text = status_with(&failed, &[without_fencing, (P2_META, ("failure-timeout", "1min"))]);
     assert!(text.contains("p2\t(ocf:heartbeat:Dummy):\t Stopped\n"), "{text}");
 }
 
@@ -175,9 +176,9 @@ fn what_has_failed_is_not_under_way() {
     // 5e59653bfb
     let pending = ("monitor_10000", "monitor", "-1:193");
     let (stopped, failed) = (("last_0", "stop", "0:0"), ("last_failure_0", "monitor", "0:7"));
-    let text = seen(&history("p2", &[stopped, pending]), &[]);
+    let text = status_with(&history("p2", &[stopped, pending]), &[]);
     assert!(text.contains("p2\t(ocf:heartbeat:Dummy):\t Stopped n2 (Monitoring)"), "{text}");
-    let text = seen(&history("p2", &[stopped, failed, pending]), &[]);
+    let text = status_with(&history("p2", &[stopped, failed, pending]), &[]);
     assert!(text.contains("p2\t(ocf:heartbeat:Dummy):\t FAILED n2\n"), "{text}");
 }
 
