@@ -1,0 +1,490 @@
+//! `--move`, `--ban` and `--clear`, which create and remove the location constraints whose IDs
+//! begin with `cli-prefer-` and `cli-ban-`.
+
+use std::collections::BTreeSet;
+
+use ha_xml::{Document, EditError, NodeId, NodeRef};
+use pcmk_types::codes::ReturnCode;
+use pcmk_types::time::{Duration, Style, Time};
+use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
+use schema::Version;
+
+use super::args::Args;
+use super::error::{CommandError, EINVAL, UsageError};
+use super::session::{Session, ignore_missing, query_cib};
+use crate::cib_source::CibSource;
+use crate::output::Output;
+
+const CONSTRAINTS: &str = "constraints";
+
+/// The content of a constraint that `--move` or `--ban` creates.
+#[derive(Clone, Copy, Debug)]
+struct Location<'a> {
+    rsc: &'a str,
+    node: &'a str,
+    /// Whether the constraint applies only to the promoted role.
+    promoted: bool,
+    /// The expiry time in ISO 8601 format.
+    until: Option<&'a str>,
+}
+
+/// `--move`: moves a resource to `--node`, or away from its current node.
+pub(super) fn relocate(
+    session: &mut Session,
+    name: &str,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    match session.node {
+        None => ban_current(session, name, args, output),
+        Some(node) => move_to(session, name, args, node, output),
+    }
+}
+
+/// `--ban`: bans a resource from `--node`, or from its current node.
+pub(super) fn ban(
+    session: &mut Session,
+    name: &str,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let Some(node) = session.node else { return ban_current(session, name, args, output) };
+    let host = session.cluster[node].name.to_string();
+    ban_from(session, args, (name, &host), args.promoted, output)
+}
+
+/// Bans a resource from the only node on which it is active, or else on which it is promoted.
+fn ban_current(
+    session: &mut Session,
+    name: &str,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let rsc = session.resource()?;
+    let cluster = &session.cluster;
+    let active = cluster.active_count(rsc);
+    let node = if active == 1 {
+        cluster.current_node(rsc)
+    } else if cluster[rsc].is(RscFlags::PROMOTABLE) {
+        let promoted = promoted_instances(cluster, rsc);
+        if promoted.len() != 1 {
+            let (resource, promoted) = (name.into(), promoted.len());
+            return Err(UsageError::NoSinglePromotedNode { resource, active, promoted }.into());
+        }
+        cluster.current_node(promoted[0])
+    } else {
+        None
+    };
+    let Some(node) = node else {
+        return Err(UsageError::NoSingleActiveNode { resource: name.into(), active }.into());
+    };
+    let host = cluster[node].name.to_string();
+    ban_from(session, args, (name, &host), args.promoted, output)
+}
+
+fn promoted_instances(cluster: &Cluster, rsc: RscIdx) -> Vec<RscIdx> {
+    let children = cluster[rsc].children.iter().copied();
+    children.filter(|child| cluster.state(*child, true) == Role::Promoted).collect()
+}
+
+fn ban_from(
+    session: &mut Session,
+    args: &Args,
+    (rsc, node): (&str, &str),
+    promoted: bool,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let until = expiry_time(args.lifetime.as_deref(), output)?;
+    let what = if promoted { "being promoted" } else { "running" };
+    output.info(&format!(
+        "WARNING: Creating rsc_location constraint 'cli-ban-{rsc}-on-{node}' with a score of \
+         -INFINITY for resource {rsc} on {node}.\n\
+         \tThis will prevent {rsc} from {what} on {node} until the constraint is removed using the \
+         clear option or by editing the CIB with an appropriate tool.\n\
+         \tThis will be the case even if {node} is the last node in the cluster"
+    ));
+    let spec = Location { rsc, node, promoted, until: until.as_deref() };
+    add_constraint(session, spec, ban_constraint)?;
+    Ok(())
+}
+
+/// Bans a resource from a node for `--restart`. Returns the constraint with the same ID that
+/// existed before, if any.
+pub(super) fn ban_for_restart(
+    session: &mut Session,
+    (rsc, node): (&str, &str),
+    args: &Args,
+    output: &mut Output,
+) -> Result<Option<Document>, ReturnCode> {
+    let section = session
+        .cluster
+        .document
+        .root()
+        .child("configuration")
+        .and_then(|all| all.child(CONSTRAINTS));
+    let before = section.and_then(|all| all.child_with_id("rsc_location", &ban_id(rsc, node)));
+    let before = before.map(Document::from_node);
+    let until = expiry_time(args.lifetime.as_deref(), output).map_err(|_| EINVAL)?;
+    add_constraint(
+        session,
+        Location { rsc, node, promoted: args.promoted, until: until.as_deref() },
+        ban_constraint,
+    )?;
+    Ok(before)
+}
+
+/// Reverts [`ban_for_restart`], and leaves all other constraints as they are.
+pub(super) fn lift_ban(
+    session: &mut Session,
+    (rsc, node): (&str, &str),
+    before: Option<Document>,
+) -> Result<(), ReturnCode> {
+    match before {
+        Some(ban) => session.update_cib("cib_replace", CONSTRAINTS, ban.root()),
+        None => session.delete_by_xpath(&format!("//rsc_location[@id='{}']", ban_id(rsc, node))),
+    }
+}
+
+fn ban_id(rsc: &str, node: &str) -> String {
+    format!("cli-ban-{rsc}-on-{node}")
+}
+
+/// Adds a preference for `dest`. With `--force`, also bans the resource from its current node.
+fn move_to(
+    session: &mut Session,
+    name: &str,
+    args: &Args,
+    dest: NodeIdx,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let mut rsc = session.resource()?;
+    let mut name = name.to_owned();
+    let cluster = &session.cluster;
+    let mut promoted = args.promoted;
+    if promoted && !cluster[rsc].is(RscFlags::PROMOTABLE) {
+        let top = cluster.uber_parent(rsc);
+        if cluster[top].is(RscFlags::PROMOTABLE) {
+            let id = &cluster[rsc].id;
+            output.info(&format!("Using parent '{id}' for move instead of '{name}'."));
+            (rsc, name) = (top, cluster[top].id.to_string());
+        } else {
+            output.info(&format!("Ignoring --promoted option: {name} is not promotable"));
+            promoted = false;
+        }
+    }
+    let (current, count) = move_source(cluster, rsc, promoted)?;
+    let is_on_dest = current == Some(dest);
+    if is_on_dest && !args.force {
+        return Err(ReturnCode::ALREADY.into());
+    }
+    let host = cluster[dest].name.to_string();
+    let from = current.map(|node| cluster[node].name.to_string());
+    let until = expiry_time(args.lifetime.as_deref(), output)?;
+    // An old preference that cannot be removed is overwritten below, but a ban from the
+    // destination that stays would defeat the move.
+    let _ = clear_everywhere(session, &name, false, args.force);
+    clear_on(session, &name, &host, true, args.force)?;
+    let spec = Location { rsc: &name, node: &host, promoted, until: until.as_deref() };
+    add_constraint(session, spec, prefer_constraint)?;
+    if args.force && !is_on_dest {
+        match from {
+            Some(from) => {
+                ban_from(session, args, (&name, &from), promoted, output)?;
+            }
+            None if count > 1 => {
+                let what = if promoted { "promoted" } else { "active" };
+                output.info(&format!(
+                    "Resource '{name}' is currently {what} in {count} locations. One may now move \
+                     to {host}"
+                ));
+                output.info(&format!(
+                    "To prevent '{name}' from being {what} at a specific location, specify a node."
+                ));
+            }
+            None => {}
+        }
+    }
+    Ok(())
+}
+
+/// The single node that a move leaves, if there is one, and the number of active instances. A
+/// promotable clone counts only its promoted instances if it has any, or with `promoted`.
+///
+/// # Errors
+/// There are several, and they are not ordinary clone instances.
+fn move_source(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    promoted: bool,
+) -> Result<(Option<NodeIdx>, usize), ReturnCode> {
+    let (mut current, mut count) = (cluster.current_node(rsc), cluster.active_count(rsc));
+    let mut is_clone = cluster[rsc].kind() == sched_model::Kind::Clone;
+    if cluster[rsc].is(RscFlags::PROMOTABLE) {
+        let instances = promoted_instances(cluster, rsc);
+        if promoted || !instances.is_empty() {
+            count = instances.len();
+            current = instances.last().and_then(|last| cluster.current_node(*last));
+            is_clone &= instances.is_empty();
+        }
+    }
+    match count {
+        0 | 1 => Ok((current, count)),
+        _ if is_clone => Ok((None, count)),
+        _ => Err(ReturnCode::MULTIPLE),
+    }
+}
+
+/// The expiry time of a constraint that is created now, or `None` if it has no lifetime.
+fn expiry_time(
+    lifetime: Option<&str>,
+    output: &mut Output,
+) -> Result<Option<String>, CommandError> {
+    let Some(lifetime) = lifetime else { return Ok(None) };
+    let Ok(duration) = Duration::parse(lifetime) else {
+        output.error(&format!(
+            "Invalid duration specified: {lifetime}\nPlease refer to \
+             https://en.wikipedia.org/wiki/ISO_8601#Durations for examples of valid durations"
+        ));
+        return Err(CommandError::InvalidLifetime);
+    };
+    let end = Time::at(crate::times::here()).plus(duration).show(Style::LOCAL);
+    output.info(&format!("Migration will take effect until: {end}"));
+    Ok(Some(end))
+}
+
+/// Writes the constraint that `build` creates. If the CIB refuses the role `Promoted`, this retries
+/// with the legacy name `Master`. If both fail, the first error is returned.
+fn add_constraint(
+    session: &mut Session,
+    spec: Location<'_>,
+    build: fn(Location<'_>, &str) -> Result<Document, EditError>,
+) -> Result<(), ReturnCode> {
+    let roles: &[&str] = match spec.promoted {
+        false => &["Started"],
+        // An older schema is not tried with the new name, because it would print validation errors.
+        true if schema_has_promoted_role(&mut session.cib) => &["Promoted", "Master"],
+        true => &["Master"],
+    };
+    let mut result = Ok(());
+    for role in roles {
+        let document = build(spec, role).map_err(|_| EINVAL)?;
+        let attempt = session.update_cib("cib_modify", CONSTRAINTS, document.root());
+        if attempt.is_ok() {
+            return Ok(());
+        }
+        result = result.and(attempt);
+    }
+    result
+}
+
+/// Whether the CIB's schema accepts the role `Promoted`, which `pacemaker-3.7` introduced.
+fn schema_has_promoted_role(cib: &mut CibSource) -> bool {
+    let document = query_cib(cib).ok();
+    let schema =
+        document.as_ref().and_then(|cib| Version::named(cib.root().attr("validate-with")?));
+    schema.is_none_or(|schema| Some(schema) >= Version::named("pacemaker-3.7"))
+}
+
+fn set_attrs(
+    document: &mut Document,
+    node: NodeId,
+    attributes: &[(&str, &str)],
+) -> Result<(), EditError> {
+    attributes.iter().try_for_each(|(name, value)| document.set_attr(node, name, value).map(drop))
+}
+
+fn ban_constraint(spec: Location<'_>, role: &str) -> Result<Document, EditError> {
+    let id = ban_id(spec.rsc, spec.node);
+    let ids = [format!("{id}-rule"), format!("{id}-expr"), format!("{id}-lifetime")];
+    build_location(spec, role, "-INFINITY", &id, &ids)
+}
+
+fn prefer_constraint(spec: Location<'_>, role: &str) -> Result<Document, EditError> {
+    let rsc = spec.rsc;
+    let ids = ["rule", "expr", "lifetime-end"].map(|what| format!("cli-prefer-{what}-{rsc}"));
+    build_location(spec, role, "INFINITY", &format!("cli-prefer-{rsc}"), &ids)
+}
+
+/// Builds an `rsc_location`. One that expires has a rule instead of a node and a score. The last
+/// argument has the IDs of that rule, of its node expression and of its date expression.
+fn build_location(
+    spec: Location<'_>,
+    role: &str,
+    score: &str,
+    id: &str,
+    [rule_id, node_id, date_id]: &[String; 3],
+) -> Result<Document, EditError> {
+    let mut document = Document::new(CONSTRAINTS)?;
+    let root = document.root().id();
+    let location = document.add_element(root, "rsc_location")?;
+    set_attrs(&mut document, location, &[("id", id), ("rsc", spec.rsc), ("role", role)])?;
+    let Some(until) = spec.until else {
+        set_attrs(&mut document, location, &[("node", spec.node), ("score", score)])?;
+        return Ok(document);
+    };
+    let rule = document.add_element(location, "rule")?;
+    set_attrs(&mut document, rule, &[("id", rule_id), ("score", score), ("boolean-op", "and")])?;
+    let expression = document.add_element(rule, "expression")?;
+    let test = [("id", node_id.as_str()), ("attribute", "#uname"), ("operation", "eq")];
+    set_attrs(&mut document, expression, &test)?;
+    set_attrs(&mut document, expression, &[("value", spec.node), ("type", "string")])?;
+    let date = document.add_element(rule, "date_expression")?;
+    set_attrs(&mut document, date, &[("id", date_id), ("operation", "lt"), ("end", until)])?;
+    Ok(document)
+}
+
+/// `--clear`: removes the constraints, and lists those that have disappeared from the CIB.
+pub(super) fn clear(
+    session: &mut Session,
+    resource: Option<&str>,
+    args: &Args,
+    output: &mut Output,
+) -> Result<(), CommandError> {
+    let before = location_ids(&session.cluster);
+    let name = resource.unwrap_or_default();
+    let node = session.node.map(|node| session.cluster[node].name.to_string());
+    let cleared = match node {
+        _ if args.expired => clear_expired(session, resource, args),
+        Some(node) => clear_on(session, name, &node, true, args.force),
+        None => clear_everywhere(session, name, true, args.force),
+    };
+    if args.quiet {
+        return Ok(cleared?);
+    }
+    session.reload().map_err(CommandError::RereadCib)?;
+    let after = location_ids(&session.cluster);
+    for id in before.iter().filter(|id| !after.contains(id)) {
+        output.info(&format!("Removing constraint: {id}"));
+    }
+    Ok(cleared?)
+}
+
+/// The IDs of all location constraints, sorted.
+fn location_ids(cluster: &Cluster) -> Vec<String> {
+    let section = cluster.document.root().child("configuration");
+    let section = section.and_then(|configuration| configuration.child(CONSTRAINTS));
+    let locations = section.into_iter().flat_map(NodeRef::elements);
+    let locations = locations.filter(|constraint| constraint.is("rsc_location"));
+    let mut ids: Vec<String> =
+        locations.filter_map(|location| location.attr("id").map(str::to_owned)).collect();
+    ids.sort();
+    ids
+}
+
+/// Removes a resource's preference, and with `with_bans` its bans, for all nodes.
+fn clear_everywhere(
+    session: &mut Session,
+    rsc: &str,
+    with_bans: bool,
+    force: bool,
+) -> Result<(), ReturnCode> {
+    let nodes =
+        session.cluster.node_order.iter().map(|node| session.cluster[*node].name.to_string());
+    let nodes: Vec<String> = nodes.collect();
+    nodes.iter().try_for_each(|node| clear_on(session, rsc, node, with_bans, force))
+}
+
+/// Removes the constraints of `--move` and `--ban` for a resource and a node, however they spell
+/// the node's name.
+fn clear_on(
+    session: &mut Session,
+    rsc: &str,
+    node: &str,
+    with_bans: bool,
+    force: bool,
+) -> Result<(), ReturnCode> {
+    let configuration = session.cluster.document.root().child("configuration");
+    let section = configuration.and_then(|all| all.child(CONSTRAINTS));
+    let locations = section.into_iter().flat_map(NodeRef::elements);
+    let locations = locations.filter(|location| location.attr("rsc") == Some(rsc));
+    let names = locations.flat_map(node_names).filter(|name| name.eq_ignore_ascii_case(node));
+    let spellings: BTreeSet<String> = names.chain([node]).map(str::to_owned).collect();
+    spellings.iter().try_for_each(|node| clear_spelling(session, rsc, node, with_bans, force))
+}
+
+/// The nodes that a location names, directly or in a rule about `#uname`.
+fn node_names(location: NodeRef<'_>) -> impl Iterator<Item = &str> {
+    let tests = location
+        .descendants()
+        .filter(|element| element.is("expression") && element.attr("attribute") == Some("#uname"));
+    location.attr("node").into_iter().chain(tests.filter_map(|element| element.attr("value")))
+}
+
+/// Removes the constraints that spell the node's name exactly like `node`. With `force`, a
+/// preference without a lifetime is removed whichever node it names.
+fn clear_spelling(
+    session: &mut Session,
+    rsc: &str,
+    node: &str,
+    with_bans: bool,
+    force: bool,
+) -> Result<(), ReturnCode> {
+    // A preference with a lifetime names its node in a rule, which only XPath can match.
+    session.delete_by_xpath(&format!(
+        "//rsc_location[@id='cli-prefer-{rsc}'][rule[@id='cli-prefer-rule-{rsc}']\
+         /expression[@attribute='#uname' and @value='{node}']]"
+    ))?;
+    let pattern = || {
+        let mut document = Document::new(CONSTRAINTS)?;
+        let root = document.root().id();
+        if with_bans {
+            let ban = document.add_element(root, "rsc_location")?;
+            set_attrs(&mut document, ban, &[("id", &format!("cli-ban-{rsc}-on-{node}"))])?;
+        }
+        let preference = document.add_element(root, "rsc_location")?;
+        set_attrs(&mut document, preference, &[("id", &format!("cli-prefer-{rsc}"))])?;
+        if !force {
+            set_attrs(&mut document, preference, &[("node", node)])?;
+        }
+        Ok::<Document, EditError>(document)
+    };
+    let document = pattern().map_err(|_| EINVAL)?;
+    ignore_missing(session.update_cib("cib_delete", CONSTRAINTS, document.root()))
+}
+
+/// Removes the expired constraints of `--move` and `--ban`.
+fn clear_expired(
+    session: &mut Session,
+    resource: Option<&str>,
+    args: &Args,
+) -> Result<(), ReturnCode> {
+    let now = crate::times::here();
+    let document = std::sync::Arc::clone(&session.cluster.document);
+    let section = document.root().child("configuration").and_then(|all| all.child(CONSTRAINTS));
+    let locations = section.into_iter().flat_map(NodeRef::elements);
+    for location in locations.filter(|constraint| constraint.is("rsc_location")) {
+        let Some(id) = location.attr("id") else { continue };
+        if !matches_filters(location, resource, args) {
+            continue;
+        }
+        let end_id = match id.starts_with("cli-ban-") {
+            true => format!("{id}-lifetime"),
+            false if id.starts_with("cli-prefer-") => {
+                format!("cli-prefer-lifetime-end-{}", location.attr("rsc").unwrap_or_default())
+            }
+            false => continue,
+        };
+        let mut dates = location.descendants().filter(|element| element.is("date_expression"));
+        let end = dates.find(|date| date.attr("id") == Some(&end_id));
+        let end = end.and_then(|date| Time::parse(date.attr("end")?, now).ok());
+        if end.is_none_or(|end| end.epoch_s() >= now.epoch_s) {
+            continue;
+        }
+        let mut pattern = Document::new(CONSTRAINTS).map_err(|_| EINVAL)?;
+        let root = pattern.root().id();
+        let element = pattern.add_element(root, "rsc_location").map_err(|_| EINVAL)?;
+        set_attrs(&mut pattern, element, &[("id", id)]).map_err(|_| EINVAL)?;
+        session.update_cib("cib_delete", CONSTRAINTS, pattern.root())?;
+    }
+    Ok(())
+}
+
+/// Whether a location constraint matches `--resource`, `--node` and `--promoted`.
+fn matches_filters(location: NodeRef<'_>, resource: Option<&str>, args: &Args) -> bool {
+    let role = location.attr("role");
+    let names_node =
+        |node: &String| node_names(location).any(|name| name.eq_ignore_ascii_case(node));
+    resource.is_none_or(|rsc| location.attr("rsc") == Some(rsc))
+        && (!args.promoted || matches!(role, Some("Promoted" | "Master")))
+        && args.node.as_ref().is_none_or(names_node)
+}
