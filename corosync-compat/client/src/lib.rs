@@ -17,7 +17,7 @@ mod cmap;
 mod connection;
 mod cpg;
 mod error;
-mod names;
+mod resolve;
 mod quorum;
 mod votequorum;
 
@@ -26,6 +26,6 @@ pub use clock::{LocalTime, local_time};
 pub use cmap::{Change, Cmap, Entry, Kind, MAX_KEY_LEN, Map, Track, Value};
 pub use cpg::{Cpg, Iteration, Member};
 pub use error::CsError;
-pub use names::{Lookup, host_name};
+pub use resolve::{Lookup, host_name};
 pub use quorum::{Quorum, QuorumKind, View};
 pub use votequorum::{Flags, NodeInfo, RingId, Votequorum};

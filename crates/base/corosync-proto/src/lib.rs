@@ -8,6 +8,8 @@
 //!
 //! Sources: `corosync/corotypes.h`, `corosync/corodefs.h` and the libqb header.
 
+pub mod cmap;
+pub mod cpg;
 mod layout;
 mod status;
 

@@ -22,9 +22,8 @@ pub mod cfg;
 pub mod cmap;
 pub mod cpg;
 mod dispatch;
-mod gate;
-#[cfg(test)]
-mod model;
+mod flow_control;
+mod quorum;
 pub mod sync;
 #[cfg(test)]
 mod tests;
@@ -36,7 +35,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use crate::cfg::Cfg;
 use crate::cpg::Cpg;
 use crate::sync::Barrier;
-use crate::votequorum::{Quorum, VoteQuorum};
+use crate::quorum::Quorum;
+use crate::votequorum::VoteQuorum;
 use corosync_proto::{Group, MapValue, Output, Service, SyncStep};
 use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::cluster::{Node, RingId};

@@ -19,7 +19,7 @@ pub mod stats;
 mod status;
 mod store;
 pub mod sync;
-pub mod value;
+pub use corosync_proto::cmap::value;
 
 pub use status::Status;
 pub use store::{Event, Notice, PREFIX, Store, Tracker, WANTED_ALL, Wanted};

@@ -5,7 +5,7 @@ use sansio::cluster::Node;
 use sansio::edge::Conn;
 use sansio::wire::Malformed;
 
-use crate::cpg::name::{NAME_LEN, Name};
+use corosync_proto::cpg::{NAME_LEN, Name};
 
 const PROCJOIN: u16 = 0;
 const PROCLEAVE: u16 = 1;

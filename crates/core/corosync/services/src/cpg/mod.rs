@@ -9,9 +9,8 @@
 //! `docs/spec/cpg.md` numbers the requirements. Source of the behaviour:
 //! `cpg_overview(3)` and following, and Corosync 3.1.7 where these are silent.
 
-mod clients;
+mod notify;
 mod message;
-mod name;
 mod requests;
 mod sync;
 #[cfg(test)]
@@ -23,10 +22,10 @@ use corosync_proto::{Output, mcast};
 use sansio::cluster::{Node, RingId};
 use sansio::edge::{Conn, Level};
 
-use clients::{Client, State};
+use notify::{Client, State};
 use message::Sent;
 pub use message::{Message, Part, Reason};
-pub use name::{NAME_LEN, NAME_MAX, Name};
+pub use corosync_proto::cpg::{NAME_LEN, NAME_MAX, Name};
 pub use requests::{ALL_GROUPS_REQUESTS, flow_controlled};
 
 /// The service's name in the log.

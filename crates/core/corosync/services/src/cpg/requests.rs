@@ -6,9 +6,9 @@ use corosync_proto::{Layout, NODES_MAX, Status, View, mcast, response};
 use sansio::edge::{Channel, Conn, Frame, Level};
 use sansio::wire::Malformed;
 
-use crate::cpg::clients::State;
+use crate::cpg::notify::State;
 use crate::cpg::message::{Message, Part, Reason, Sent};
-use crate::cpg::name::Name;
+use corosync_proto::cpg::Name;
 use crate::cpg::{Cpg, Process};
 
 const JOIN: i32 = 0;

@@ -8,7 +8,7 @@ use sansio::edge::Conn;
 
 use super::equal;
 use crate::Input;
-use crate::model::Model;
+use super::model::Model;
 
 #[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[

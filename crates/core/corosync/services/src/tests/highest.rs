@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::votequorum::Config;
 
-use crate::model::Model;
+use super::model::Model;
 
 #[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[

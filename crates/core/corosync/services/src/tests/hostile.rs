@@ -7,7 +7,7 @@ use sansio::edge::{Channel, Conn, Frame};
 
 use super::equal;
 use crate::Input;
-use crate::model::Model;
+use super::model::Model;
 
 fn messages() -> Vec<Vec<u8>> {
     let name = crate::cpg::Name::new(b"group").expect("short");

@@ -6,7 +6,7 @@ use crate::votequorum::Config;
 use sansio::Rng;
 
 use super::equal;
-use crate::model::Model;
+use super::model::Model;
 
 #[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[

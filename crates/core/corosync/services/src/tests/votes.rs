@@ -7,7 +7,7 @@ use corosync_proto::Layout;
 
 use super::equal;
 use crate::Input;
-use crate::model::Model;
+use super::model::Model;
 
 #[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[

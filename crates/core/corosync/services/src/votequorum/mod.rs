@@ -9,16 +9,15 @@
 //! `votequorum(5)`, and Corosync 3.1.7 where it is silent.
 
 mod config;
-mod count;
+mod decision;
 mod device;
-mod highest;
 mod idle;
 mod message;
 mod notify;
-mod quorum;
-mod requests;
+pub(crate) mod requests;
 mod succession;
 mod sync;
+mod tracking;
 #[cfg(test)]
 mod tests;
 
@@ -35,7 +34,6 @@ use config::{Resolved, When};
 use device::DeviceState;
 pub use message::{Message, Param, flags};
 use notify::Tracker;
-pub use quorum::{Quorum, REQUESTS as QUORUM_REQUESTS};
 pub use requests::REQUESTS;
 
 /// The service's name in the log.

@@ -10,7 +10,7 @@ use sansio::edge::{Channel, Conn, Frame, Level};
 use sansio::wire::Malformed;
 use sansio::{Now, mutant};
 
-use crate::cpg::assembly::Assembly;
+use crate::cpg::reassembly::Assembly;
 use crate::cpg::layout::cpg::{self, CONTINUED, FIRST, LAST, PART_MAX};
 use crate::cpg::queue::Queue;
 use crate::cpg::{Event, SendError, Shared, Timer};

@@ -24,11 +24,11 @@
 //! `cmap_overview(3)`, the layouts of `corosync/ipc_*.h` (3.1.7), and the order
 //! of Pacemaker's calls as observed.
 
-mod assembly;
+mod reassembly;
 mod group;
 mod idle_marker;
 mod layout;
-mod names;
+mod cmap;
 mod queue;
 mod quorum;
 mod setup;
@@ -36,7 +36,7 @@ mod side_group;
 #[cfg(test)]
 mod tests;
 mod timer;
-mod watch;
+mod cfg;
 
 use std::collections::VecDeque;
 
@@ -48,11 +48,11 @@ use sansio::edge::{self, Channel, Conn, Credentials, Frame, Level};
 use sansio::{Mono, Now, TimerId, TimerTable};
 
 use group::Group;
-use names::Names;
+use cmap::Names;
 use quorum::Quorum;
 pub use side_group::{SideEvent, SideGroup};
 use timer::Timer;
-use watch::Watch;
+use cfg::Watch;
 
 /// Connection numbers that one conversation may use, from its first.
 pub const CONNS: u64 = 1 << 30;

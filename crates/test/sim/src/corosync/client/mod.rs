@@ -8,7 +8,7 @@
 
 mod group;
 mod message;
-mod readers;
+mod queries;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use sansio::{
 };
 
 use group::Group;
-use readers::Readers;
+use queries::Readers;
 
 use super::shape::Work;
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use corosync_proto::{Layout, View};
+use crate::{Layout, View};
 use sansio::wire::Malformed;
 
 /// Longest name in bytes.
@@ -25,7 +25,7 @@ impl Name {
         &self.0
     }
 
-    pub(crate) fn read(view: &View<'_>, at: usize) -> Result<Self, Malformed> {
+    pub fn read(view: &View<'_>, at: usize) -> Result<Self, Malformed> {
         let len = view.u32(at, "a name's length")?;
         let value = view.raw(at + 8, NAME_MAX, "a name")?;
         let len = usize::try_from(len).unwrap_or(usize::MAX);
@@ -33,7 +33,7 @@ impl Name {
         Ok(Self(bytes?.to_vec()))
     }
 
-    pub(crate) fn write(&self, layout: Layout, at: usize) -> Layout {
+    pub fn write(&self, layout: Layout, at: usize) -> Layout {
         layout.count(at, self.0.len()).raw(at + 8, &self.0)
     }
 }

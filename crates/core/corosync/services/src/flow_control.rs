@@ -20,7 +20,7 @@ impl Services {
         let (count, waits) = match service {
             Service::CFG => (crate::cfg::REQUESTS, crate::cfg::flow_controlled(id)),
             Service::CPG => (crate::cpg::ALL_GROUPS_REQUESTS, crate::cpg::flow_controlled(id)),
-            Service::QUORUM => (crate::votequorum::QUORUM_REQUESTS, false),
+            Service::QUORUM => (crate::quorum::REQUESTS, false),
             Service::VOTEQUORUM => (crate::votequorum::REQUESTS, false),
             _ => (0, false),
         };

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use corosync_proto::{Layout, Output, Status, event};
 use sansio::edge::{Conn, Level};
 
-use crate::cpg::name::Name;
+use corosync_proto::cpg::Name;
 use crate::cpg::{Change, Cpg, Part, Process};
 use sansio::cluster::Node;
 

@@ -1,0 +1,3 @@
+mod name;
+
+pub use name::{NAME_LEN, NAME_MAX, Name};
