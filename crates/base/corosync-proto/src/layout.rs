@@ -1,17 +1,17 @@
-//! C structures, written and read by offset.
+//! Writes and reads C structures by offset.
 
 use sansio::cluster::{Node, RingId};
 use sansio::wire::{Malformed, Reader};
 
-const REQUEST_HEADER: usize = 16;
-const RESPONSE_HEADER: usize = 24;
+pub(crate) const REQUEST_HEADER: usize = 16;
+pub(crate) const RESPONSE_HEADER: usize = 24;
 const SHORT_PAYLOAD: usize = 96;
 
-/// Bytes of a ring's identity inside a message between nodes.
+/// The size of a ring ID in a message between nodes.
 pub const RING_ID_LEN: usize = 12;
 
-/// A structure that is being written. Offsets count from the start of the C
-/// structure, header included; what is not written is zero.
+/// A structure that is being written. Offsets count from the start of the C structure, including
+/// the header. Unwritten bytes are zero.
 #[derive(Clone, Debug)]
 pub struct Layout {
     bytes: Vec<u8>,
@@ -19,7 +19,7 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// A message between nodes of `size` bytes with its header.
+    /// A message between nodes. `size` includes the header.
     #[inline]
     pub fn message(id: i32, size: usize) -> Self {
         let layout = Self { bytes: zeros(size), base: 0 };
@@ -27,56 +27,58 @@ impl Layout {
         layout.raw(0, &id.to_le_bytes()).u32(8, total)
     }
 
-    /// A request of `size` bytes; its header is written by the transport, so the
-    /// result holds what follows it.
+    /// The body of a request. `size` includes the header, which the transport writes.
     pub fn request(size: usize) -> Self {
         Self { bytes: zeros(size - REQUEST_HEADER), base: REQUEST_HEADER }
     }
 
-    /// Room for `more` bytes that [`Layout::then`] will append.
+    pub(crate) fn empty_request() -> Self {
+        Self { bytes: Vec::new(), base: REQUEST_HEADER }
+    }
+
+    /// Reserves space for `more` bytes that [`Layout::append`] will add.
     #[must_use]
-    pub fn before(mut self, more: usize) -> Self {
+    pub fn reserve(mut self, more: usize) -> Self {
         self.bytes.reserve_exact(more);
         self
     }
 
-    /// A response or event of `size` bytes; its header is written by the
-    /// transport, so the result holds what follows it.
+    /// The body of a response or event. `size` includes the header, which the transport writes.
     pub fn response(size: usize) -> Self {
         Self { bytes: zeros(size - RESPONSE_HEADER), base: RESPONSE_HEADER }
     }
 
-    /// Writes a `u8`.
     #[must_use]
     pub fn u8(self, at: usize, value: u8) -> Self {
         self.raw(at, &[value])
     }
 
-    /// Writes a `u32`.
     #[must_use]
     #[inline]
     pub fn u32(self, at: usize, value: u32) -> Self {
         self.raw(at, &value.to_le_bytes())
     }
 
-    /// Writes a count of things that are bounded far below 4 G.
+    /// Writes a count or a length as a `u32`, saturating.
     #[must_use]
     #[inline]
     pub fn count(self, at: usize, count: usize) -> Self {
         self.u32(at, u32::try_from(count).unwrap_or(u32::MAX))
     }
 
-    /// Writes a `u64`.
+    #[must_use]
+    pub(crate) fn i32(self, at: usize, value: i32) -> Self {
+        self.raw(at, &value.to_le_bytes())
+    }
+
     #[must_use]
     #[inline]
     pub fn u64(self, at: usize, value: u64) -> Self {
         self.raw(at, &value.to_le_bytes())
     }
 
-    /// Writes bytes.
-    ///
     /// # Panics
-    /// When they lie outside the structure, which is a mistake in its writer.
+    /// If the bytes lie outside the structure, which is a bug in the encoder.
     #[must_use]
     #[inline]
     pub fn raw(mut self, at: usize, bytes: &[u8]) -> Self {
@@ -85,29 +87,33 @@ impl Layout {
         self
     }
 
-    /// Writes a text of at most `room - 1` bytes and its NUL.
+    /// Writes at most `field_len - 1` bytes of a string, so that a NUL follows it.
     #[must_use]
-    pub fn text(self, at: usize, room: usize, text: &str) -> Self {
-        let len = text.len().min(room - 1);
-        self.raw(at, &text.as_bytes()[..len])
+    pub fn text(self, at: usize, field_len: usize, text: impl AsRef<[u8]>) -> Self {
+        self.padded(at, field_len - 1, text.as_ref())
     }
 
-    /// Writes a ring's identity as local clients see it, 16 bytes.
+    /// Writes at most `field_len` bytes.
+    #[must_use]
+    pub(crate) fn padded(self, at: usize, field_len: usize, bytes: &[u8]) -> Self {
+        self.raw(at, &bytes[..bytes.len().min(field_len)])
+    }
+
+    /// Writes a ring ID in the 16-byte form of the client IPC.
     #[must_use]
     pub fn ring(self, at: usize, ring: RingId) -> Self {
         self.u32(at, ring.rep.0).u64(at + 8, ring.seq)
     }
 
-    /// Writes a ring's identity as nodes exchange it, [`RING_ID_LEN`] bytes.
+    /// Writes a ring ID in the packed form that nodes exchange, which has [`RING_ID_LEN`] bytes.
     #[must_use]
     pub fn packed_ring(self, at: usize, ring: RingId) -> Self {
         self.u32(at, ring.rep.0).u64(at + 4, ring.seq)
     }
 
-    /// Appends bytes behind the structure and corrects the size in a message's
-    /// header.
+    /// Appends bytes to the structure. In a message between nodes, also updates the header's size.
     #[must_use]
-    pub fn then(mut self, tail: &[u8]) -> Self {
+    pub fn append(mut self, tail: &[u8]) -> Self {
         self.bytes.extend_from_slice(tail);
         if self.base > 0 {
             return self;
@@ -116,14 +122,24 @@ impl Layout {
         self.u32(8, total)
     }
 
-    /// Appends node numbers.
     #[must_use]
-    pub fn then_nodes<'a>(self, nodes: impl IntoIterator<Item = &'a Node>) -> Self {
-        let tail: Vec<u8> = nodes.into_iter().flat_map(|node| node.0.to_le_bytes()).collect();
-        self.then(&tail)
+    pub(crate) fn append_nodes<'a>(self, nodes: impl IntoIterator<Item = &'a Node>) -> Self {
+        self.append(&node_ids(nodes))
     }
 
-    /// The bytes.
+    /// Appends a flexible array of node IDs that starts at `at`, inside the structure's trailing
+    /// padding. Upstream sends the size of the structure plus that of the array, so the padding
+    /// ends up after the array.
+    #[must_use]
+    pub(crate) fn overlapping_nodes<'a>(
+        self,
+        at: usize,
+        nodes: impl IntoIterator<Item = &'a Node>,
+    ) -> Self {
+        let list = node_ids(nodes);
+        self.append(&vec![0; list.len()]).raw(at, &list)
+    }
+
     pub fn finish(self) -> Vec<u8> {
         self.bytes
     }
@@ -137,7 +153,18 @@ fn zeros(len: usize) -> Vec<u8> {
     bytes
 }
 
-/// A structure that is being read, by the same offsets.
+fn node_ids<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Vec<u8> {
+    nodes.into_iter().flat_map(|node| node.0.to_le_bytes()).collect()
+}
+
+/// Returns the bytes before the first NUL, or all of them if there is none.
+pub fn until_nul(bytes: &[u8]) -> &[u8] {
+    bytes.split(|byte| *byte == 0).next().unwrap_or_default()
+}
+
+/// A structure that is being read, with the same offsets as in [`Layout`].
+///
+/// Each method fails if its field is incomplete. `wanted` describes the field in the error.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
     bytes: &'a [u8],
@@ -145,11 +172,10 @@ pub struct View<'a> {
 }
 
 impl<'a> View<'a> {
-    /// A message between nodes, header included. Its own size must be that of
-    /// what came.
+    /// Returns the ID and the contents of a message between nodes.
     ///
     /// # Errors
-    /// A header that is cut short or lies about the size.
+    /// The header is truncated, or its size differs from that of `bytes`.
     #[inline]
     pub fn message(bytes: &'a [u8]) -> Result<(i32, Self), Malformed> {
         let view = Self { bytes, base: 0 };
@@ -161,20 +187,24 @@ impl<'a> View<'a> {
         Ok((id, view))
     }
 
-    /// What follows a request's header.
+    /// Like [`View::message`], but returns the message's number within its service. This is the
+    /// inverse of [`crate::Service::message_id`].
+    #[inline]
+    pub fn service_message(bytes: &'a [u8]) -> Result<(u16, Self), Malformed> {
+        let (id, view) = Self::message(bytes)?;
+        Ok((u16::try_from(id & 0xffff).unwrap_or(u16::MAX), view))
+    }
+
+    /// A request's body, without the header.
     pub fn request(body: &'a [u8]) -> Self {
         Self { bytes: body, base: REQUEST_HEADER }
     }
 
-    /// What follows a response's or event's header.
+    /// A response's or event's body, without the header.
     pub fn response(body: &'a [u8]) -> Self {
         Self { bytes: body, base: RESPONSE_HEADER }
     }
 
-    /// Takes `len` bytes.
-    ///
-    /// # Errors
-    /// They are not there.
     #[inline]
     pub fn raw(&self, at: usize, len: usize, wanted: &'static str) -> Result<&'a [u8], Malformed> {
         let mut reader = Reader::new(self.bytes);
@@ -182,65 +212,80 @@ impl<'a> View<'a> {
         reader.take(len, wanted)
     }
 
-    /// Reads a `u8`.
-    ///
-    /// # Errors
-    /// It is not there.
     pub fn u8(&self, at: usize, wanted: &'static str) -> Result<u8, Malformed> {
         Ok(self.raw(at, 1, wanted)?[0])
     }
 
-    /// Reads a `u32`.
-    ///
-    /// # Errors
-    /// It is not there.
+    pub(crate) fn u16(&self, at: usize, wanted: &'static str) -> Result<u16, Malformed> {
+        Reader::new(self.raw(at, 2, wanted)?).u16(wanted)
+    }
+
     #[inline]
     pub fn u32(&self, at: usize, wanted: &'static str) -> Result<u32, Malformed> {
         Reader::new(self.raw(at, 4, wanted)?).u32(wanted)
     }
 
-    /// Reads an `i32`.
-    ///
-    /// # Errors
-    /// It is not there.
     #[inline]
     pub fn i32(&self, at: usize, wanted: &'static str) -> Result<i32, Malformed> {
         Reader::new(self.raw(at, 4, wanted)?).i32(wanted)
     }
 
-    /// Reads a `u64`.
-    ///
-    /// # Errors
-    /// It is not there.
     #[inline]
     pub fn u64(&self, at: usize, wanted: &'static str) -> Result<u64, Malformed> {
         Reader::new(self.raw(at, 8, wanted)?).u64(wanted)
     }
 
-    /// Reads a NUL-terminated text out of `room` bytes.
-    ///
-    /// # Errors
-    /// The room is not there, has no NUL, or holds no UTF-8.
-    pub fn text(&self, at: usize, room: usize, wanted: &'static str) -> Result<&'a str, Malformed> {
-        let bytes = self.raw(at, room, wanted)?;
-        let refused = Malformed { at: at - self.base, wanted };
-        let end = bytes.iter().position(|byte| *byte == 0).ok_or_else(|| refused.clone())?;
-        std::str::from_utf8(&bytes[..end]).map_err(|_| refused)
+    /// Reads a count or a length from a `u32`.
+    #[inline]
+    pub fn count(&self, at: usize, wanted: &'static str) -> Result<usize, Malformed> {
+        Ok(usize::try_from(self.u32(at, wanted)?).unwrap_or(usize::MAX))
     }
 
-    /// Reads a ring's identity as nodes exchange it.
-    ///
-    /// # Errors
-    /// It is not there.
+    /// Reads a length from a `u64`, saturating.
+    pub(crate) fn long_count(&self, at: usize, wanted: &'static str) -> Result<usize, Malformed> {
+        Ok(usize::try_from(self.u64(at, wanted)?).unwrap_or(usize::MAX))
+    }
+
+    /// Reads an array of `count` node IDs.
+    pub fn nodes(&self, at: usize, count: usize) -> Result<Vec<Node>, Malformed> {
+        (0..count).map(|i| self.u32(at + 4 * i, "a node").map(Node)).collect()
+    }
+
+    #[inline]
+    pub(crate) fn nonzero_node(&self, at: usize) -> Result<Node, Malformed> {
+        let wanted = "a nonzero node ID";
+        match self.u32(at, wanted)? {
+            0 => Err(Malformed { at, wanted }),
+            id => Ok(Node(id)),
+        }
+    }
+
+    /// Reads a ring ID in the 16-byte form of the client IPC.
+    pub(crate) fn ring(&self, at: usize) -> Result<RingId, Malformed> {
+        let rep = Node(self.u32(at, "a representative")?);
+        Ok(RingId { rep, seq: self.u64(at + 8, "a ring's sequence")? })
+    }
+
+    /// Reads a NUL-terminated UTF-8 string from a field of `field_len` bytes.
+    pub fn text(
+        &self,
+        at: usize,
+        field_len: usize,
+        wanted: &'static str,
+    ) -> Result<&'a str, Malformed> {
+        let bytes = self.raw(at, field_len, wanted)?;
+        let error = Malformed { at: at - self.base, wanted };
+        let end = bytes.iter().position(|byte| *byte == 0).ok_or_else(|| error.clone())?;
+        std::str::from_utf8(&bytes[..end]).map_err(|_| error)
+    }
+
+    /// Reads a ring ID in the packed form that nodes exchange.
     pub fn packed_ring(&self, at: usize) -> Result<RingId, Malformed> {
         let rep = Node(self.u32(at, "a representative")?);
         Ok(RingId { rep, seq: self.u64(at + 4, "a ring's sequence")? })
     }
 
-    /// What lies at and behind `at`.
-    ///
-    /// # Errors
-    /// The structure ends before.
+    /// Returns all bytes from offset `at` to the end.
     pub fn tail(&self, at: usize, wanted: &'static str) -> Result<&'a [u8], Malformed> {
         let len = (self.base + self.bytes.len()).checked_sub(at);
         self.raw(at, len.ok_or(Malformed { at: self.bytes.len(), wanted })?, wanted)
@@ -254,7 +299,7 @@ mod tests {
     #[test]
     fn what_is_written_is_read_at_the_same_offsets() {
         let ring = RingId { rep: Node(7), seq: 9 };
-        let bytes = Layout::message(0x2_0003, 32).packed_ring(16, ring).then(b"abc").finish();
+        let bytes = Layout::message(0x2_0003, 32).packed_ring(16, ring).append(b"abc").finish();
         let (id, view) = View::message(&bytes).expect("well formed");
         assert_eq!((id, bytes.len()), (0x2_0003, 35));
         assert_eq!(view.packed_ring(16), Ok(ring));

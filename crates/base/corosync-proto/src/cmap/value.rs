@@ -1,42 +1,33 @@
-//! Typed values.
+//! The typed values of cmap keys.
 
 use std::fmt;
 
-/// Longest value, in bytes, without the NUL that ends a text.
-pub const MAX_LEN: usize = 16 * 1024;
+use crate::until_nul;
 
-/// The type of a value; the numbers are the wire's.
+/// The longest value in bytes, not counting a string's NUL.
+pub const MAX_VALUE_LEN: usize = 16 * 1024;
+
+/// A value's type, with its number on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Type {
-    /// `i8`
     I8 = 1,
-    /// `u8`
     U8 = 2,
-    /// `i16`
     I16 = 3,
-    /// `u16`
     U16 = 4,
-    /// `i32`
     I32 = 5,
-    /// `u32`
     U32 = 6,
-    /// `i64`
     I64 = 7,
-    /// `u64`
     U64 = 8,
-    /// `f32`
     Float = 9,
-    /// `f64`
     Double = 10,
-    /// A text, on the wire with a NUL at its end.
+    /// A string.
     Text = 11,
-    /// Bytes.
     Binary = 12,
 }
 
 impl Type {
-    /// All of them, in the order of their numbers.
+    /// All types, in the order of their numbers.
     pub const ALL: [Self; 12] = [
         Self::I8,
         Self::U8,
@@ -52,12 +43,11 @@ impl Type {
         Self::Binary,
     ];
 
-    /// The type with this number.
     pub fn from_number(number: u8) -> Option<Self> {
         Self::ALL.into_iter().find(|t| *t as u8 == number)
     }
 
-    /// Bytes of a value of this type; None where that is up to the value.
+    /// The size of a value in bytes, or `None` if it varies.
     pub fn fixed_len(self) -> Option<usize> {
         match self {
             Self::I8 | Self::U8 => Some(1),
@@ -87,43 +77,31 @@ impl Type {
     }
 }
 
-/// A value. Equality is that of the bytes, also for floating point numbers: it
-/// decides whether a change is a change.
+/// A key's value. Values are equal if their types and bytes are, even for floating-point numbers,
+/// because that decides whether setting a key is a change [CMAP-4].
 #[derive(Clone)]
 pub enum Value {
-    /// `i8`
     I8(i8),
-    /// `u8`
     U8(u8),
-    /// `i16`
     I16(i16),
-    /// `u16`
     U16(u16),
-    /// `i32`
     I32(i32),
-    /// `u32`
     U32(u32),
-    /// `i64`
     I64(i64),
-    /// `u64`
     U64(u64),
-    /// `f32`
     Float(f32),
-    /// `f64`
     Double(f64),
-    /// A text: bytes without a NUL, mostly UTF-8, but nobody checks that.
+    /// A string without its NUL. It is usually UTF-8, but that is not checked.
     Text(Vec<u8>),
-    /// Bytes.
     Binary(Vec<u8>),
 }
 
 impl Value {
-    /// A text; what follows a NUL is cut off.
+    /// A string value. It ends at the first NUL.
     pub fn text(text: impl AsRef<[u8]>) -> Self {
         Self::Text(until_nul(text.as_ref()).to_vec())
     }
 
-    /// Its type.
     pub fn value_type(&self) -> Type {
         match self {
             Self::I8(_) => Type::I8,
@@ -141,7 +119,7 @@ impl Value {
         }
     }
 
-    /// Its bytes on the wire; a text with the NUL at its end.
+    /// The value as the daemon sends it. A string includes its NUL.
     pub fn to_bytes(&self) -> Vec<u8> {
         match self {
             Self::I8(v) => v.to_le_bytes().to_vec(),
@@ -159,7 +137,7 @@ impl Value {
         }
     }
 
-    /// Length of [`Value::to_bytes`].
+    /// The length of [`Value::to_bytes`].
     pub fn wire_len(&self) -> usize {
         match self {
             Self::Text(v) => v.len() + 1,
@@ -168,21 +146,27 @@ impl Value {
         }
     }
 
-    /// Reads a value as a client sends it [CMAP-2]: `len` is the length that it
-    /// claims, `sent` what is there. None when they do not fit the type.
+    /// [CMAP-2] Decodes the value of a set request, in which the client declared the length `len`.
+    /// Returns `None` if the length or the bytes do not fit the type.
     pub fn from_client(value_type: Type, len: u64, sent: &[u8]) -> Option<Self> {
-        let len = usize::try_from(len).ok().filter(|len| *len <= MAX_LEN)?;
+        let len = usize::try_from(len).ok().filter(|len| *len <= MAX_VALUE_LEN)?;
         if value_type == Type::Text {
             let text = until_nul(sent);
-            // The claimed length may leave out the end of the text and its NUL,
-            // but not go beyond the NUL.
+            // The declared length may omit the NUL or even the end of the string, but must not
+            // extend beyond the NUL.
             return (len <= text.len() + 1)
                 .then(|| Self::Text(text[..len.min(text.len())].to_vec()));
         }
         Self::from_bytes(value_type, sent.get(..len)?)
     }
 
-    /// Reads the bytes of [`Value::to_bytes`].
+    /// Decodes a value that the daemon has sent. Any bytes after a number are ignored.
+    pub fn from_daemon(value_type: Type, bytes: &[u8]) -> Option<Self> {
+        let len = value_type.fixed_len().unwrap_or(bytes.len());
+        Self::from_bytes(value_type, bytes.get(..len)?)
+    }
+
+    /// The inverse of [`Value::to_bytes`]. A number must have its exact size.
     pub fn from_bytes(value_type: Type, bytes: &[u8]) -> Option<Self> {
         Some(match value_type {
             Type::I8 => Self::I8(i8::from_le_bytes(bytes.try_into().ok()?)),
@@ -200,7 +184,7 @@ impl Value {
         })
     }
 
-    /// The text of a text value, when it is UTF-8.
+    /// The string, if this is one and it is UTF-8.
     pub fn as_text(&self) -> Option<&str> {
         match self {
             Self::Text(bytes) => std::str::from_utf8(bytes).ok(),
@@ -208,28 +192,24 @@ impl Value {
         }
     }
 
-    /// The number, where it is a `u8`.
     pub fn as_u8(&self) -> Option<u8> {
         if let Self::U8(v) = self { Some(*v) } else { None }
     }
 
-    /// The number, where it is a `u16`.
     pub fn as_u16(&self) -> Option<u16> {
         if let Self::U16(v) = self { Some(*v) } else { None }
     }
 
-    /// The number, where it is a `u32`.
     pub fn as_u32(&self) -> Option<u32> {
         if let Self::U32(v) = self { Some(*v) } else { None }
     }
 
-    /// The number, where it is a `u64`.
     pub fn as_u64(&self) -> Option<u64> {
         if let Self::U64(v) = self { Some(*v) } else { None }
     }
 
-    /// The value with `step` added, wrapping as its type does; None where it is
-    /// not an integer.
+    /// Returns the value plus `step`, wrapping around in its type, or `None` if it is not an
+    /// integer.
     pub fn adjusted(&self, step: i32) -> Option<Self> {
         let wide = i64::from(step).to_le_bytes();
         Some(match self {
@@ -246,10 +226,6 @@ impl Value {
     }
 }
 
-fn until_nul(bytes: &[u8]) -> &[u8] {
-    bytes.split(|b| *b == 0).next().unwrap_or_default()
-}
-
 impl PartialEq for Value {
     fn eq(&self, other: &Self) -> bool {
         self.value_type() == other.value_type() && self.to_bytes() == other.to_bytes()
@@ -258,7 +234,7 @@ impl PartialEq for Value {
 
 impl Eq for Value {}
 
-/// As `corosync-cmapctl` prints it: `(type) = value`.
+/// Uses the format of `corosync-cmapctl`: `(type) = value`.
 impl fmt::Debug for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "({}) = {self}", self.value_type().short_name())

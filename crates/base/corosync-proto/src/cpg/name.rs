@@ -1,34 +1,39 @@
-//! Group names.
+//! CPG group names.
 
 use std::fmt;
 
 use crate::{Layout, View};
 use sansio::wire::Malformed;
 
-/// Longest name in bytes.
-pub const NAME_MAX: usize = 128;
-/// Bytes of a name in a structure: length, then [`NAME_MAX`] bytes.
-pub const NAME_LEN: usize = 136;
+const MAX_LEN: usize = 128;
 
-/// A group's name: any bytes; a client decides whether a NUL is one of them.
+/// A group's name, which may contain any bytes. Whether it includes a terminating NUL is up to the
+/// client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Name(Vec<u8>);
+pub struct GroupName(Vec<u8>);
 
-impl Name {
-    /// None: longer than [`NAME_MAX`].
-    pub fn new(bytes: &[u8]) -> Option<Self> {
-        (bytes.len() <= NAME_MAX).then(|| Self(bytes.to_vec()))
+impl GroupName {
+    /// The size of a name in a structure: a padded length, and a field of 128 bytes.
+    pub const ENCODED_LEN: usize = 8 + MAX_LEN;
+
+    /// A name that includes its terminating NUL, as those of Pacemaker's daemons do. A longer text
+    /// is truncated to fit.
+    pub fn with_nul(text: &str) -> Self {
+        Self(text.bytes().take(MAX_LEN - 1).chain([0]).collect())
     }
 
-    /// Its bytes.
+    /// Returns `None` if there are more than 128 bytes.
+    pub fn new(bytes: &[u8]) -> Option<Self> {
+        (bytes.len() <= MAX_LEN).then(|| Self(bytes.to_vec()))
+    }
+
     pub fn bytes(&self) -> &[u8] {
         &self.0
     }
 
     pub fn read(view: &View<'_>, at: usize) -> Result<Self, Malformed> {
-        let len = view.u32(at, "a name's length")?;
-        let value = view.raw(at + 8, NAME_MAX, "a name")?;
-        let len = usize::try_from(len).unwrap_or(usize::MAX);
+        let len = view.count(at, "a name's length")?;
+        let value = view.raw(at + 8, MAX_LEN, "a name")?;
         let bytes = value.get(..len).ok_or(Malformed { at, wanted: "a name of at most 128 bytes" });
         Ok(Self(bytes?.to_vec()))
     }
@@ -38,8 +43,8 @@ impl Name {
     }
 }
 
-impl fmt::Display for Name {
-    /// Printable bytes as they are, others as `\xNN`, a backslash doubled.
+impl fmt::Display for GroupName {
+    /// Escapes a backslash as `\\`, and bytes that are not printable ASCII as `\xNN`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for byte in &self.0 {
             match byte {
@@ -58,8 +63,8 @@ mod tests {
 
     #[test]
     fn names_are_shown_without_control_characters() {
-        let name = Name::new(b"a b\\\0\xff").expect("short");
+        let name = GroupName::new(b"a b\\\0\xff").expect("short");
         assert_eq!(name.to_string(), "a b\\\\\\x00\\xFF");
-        assert_eq!(Name::new(&[b'x'; 129]), None);
+        assert_eq!(GroupName::new(&[b'x'; 129]), None);
     }
 }

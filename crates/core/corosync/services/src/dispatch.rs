@@ -1,4 +1,4 @@
-//! Who gets what comes in.
+//! Routes each input to its service.
 
 use corosync_proto::{Group, Output, Service, Status, View};
 use sansio::Now;
@@ -6,98 +6,77 @@ use sansio::cluster::Node;
 use sansio::cluster::ring::Configuration;
 use sansio::edge::{Conn, Frame, Level};
 
-use crate::{PART, Services};
+use crate::{SUBSYSTEM, Services};
 
-/// What can happen to the services.
+/// An input from the daemon to the services.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// The membership changed.
+    /// Totem has delivered a transitional or regular configuration.
     Configuration(Configuration),
-    /// An ordered message.
-    Deliver {
-        /// Its group.
-        group: Group,
-        /// Its sender.
-        from: Node,
-        /// It, with its header.
-        bytes: Vec<u8>,
-    },
-    /// A client has connected to one of the services; cmap's clients are the
-    /// daemon's.
-    Accepted {
-        /// The connection.
-        conn: Conn,
-        /// The service.
-        service: Service,
-    },
+    /// Totem has delivered a message. `bytes` includes the header.
+    Deliver { group: Group, from: Node, bytes: Vec<u8> },
+    /// A client has connected to a service. The daemon handles cmap's clients itself.
+    Accepted { conn: Conn, service: Service },
     /// A client's request.
-    Frame {
-        /// The client.
-        conn: Conn,
-        /// The request.
-        frame: Frame,
-    },
-    /// A client has gone.
+    Frame { conn: Conn, frame: Frame },
+    /// A client has disconnected.
     Closed(Conn),
-    /// The ring can, or cannot, take more messages now.
+    /// Totem's send queue has become full, or has space again.
     RingFull(bool),
-    /// The oldest file to be written is, or is not, on disk.
-    Persisted {
-        /// Whether it is.
-        written: bool,
-    },
-    /// A client's reload has ended.
+    /// The oldest pending `Persist` output has succeeded or failed.
+    Persisted { written: bool },
+    /// The reload that a client requested has completed.
     Reloaded {
-        /// The client.
+        #[deprecated = "later:asker=requester"]
         asker: Conn,
-        /// How.
         status: Status,
     },
-    /// The log files that a client wanted opened anew are.
+    /// The log files have been reopened at a client's request.
     LogsReopened {
-        /// The client.
+        #[deprecated = "later:asker=requester"]
         asker: Conn,
-        /// How it went.
         status: Status,
     },
-    /// The process stood still for too long.
+    /// The process was paused for at least the token timeout.
     Paused,
 }
 
 impl Services {
-    pub(crate) fn take(&mut self, now: Now, input: Input) {
+    pub(crate) fn dispatch(&mut self, now: Now, input: Input) {
         match input {
-            Input::Configuration(configuration) => self.configuration(now, &configuration),
-            Input::Deliver { group, from, bytes } => self.take_message(group, from, &bytes),
+            Input::Configuration(configuration) => self.on_configuration(now, &configuration),
+            Input::Deliver { group, from, bytes } => self.on_message(group, from, &bytes),
             Input::Accepted { conn, service } => self.accepted(conn, service),
-            Input::Frame { conn, frame } => self.frame(now, conn, &frame),
+            Input::Frame { conn, frame } => self.on_request(now, conn, &frame),
             Input::Closed(conn) => self.closed(conn),
             Input::RingFull(full) => {
                 self.ring_full = full;
-                self.regulate();
+                self.update_flow_control();
             }
             Input::Persisted { written } => {
-                if let Some(votes) = &mut self.votes {
-                    votes.persisted(now, written);
+                if let Some(votequorum) = &mut self.votequorum {
+                    votequorum.on_persisted(now, written);
                 }
             }
-            Input::Reloaded { asker, status } => self.cfg.reloaded(asker, status),
-            Input::LogsReopened { asker, status } => self.cfg.logs_reopened(asker, status),
+            Input::Reloaded { asker: requester, status } => self.cfg.on_reloaded(requester, status),
+            Input::LogsReopened { asker: requester, status } => {
+                self.cfg.on_logs_reopened(requester, status);
+            }
             Input::Paused => {
-                if let Some(votes) = &mut self.votes {
-                    votes.paused();
+                if let Some(votequorum) = &mut self.votequorum {
+                    votequorum.on_paused();
                 }
             }
         }
     }
 
-    /// An ordered message, as [`Input::Deliver`] but without a copy of it.
+    /// Like [`Input::Deliver`], but does not need a copy of the message.
     pub fn deliver(&mut self, now: Now, group: Group, from: Node, bytes: &[u8]) {
-        self.take_message(group, from, bytes);
-        self.collect(now);
+        self.on_message(group, from, bytes);
+        self.pump(now);
     }
 
-    fn take_message(&mut self, group: Group, from: Node, bytes: &[u8]) {
+    fn on_message(&mut self, group: Group, from: Node, bytes: &[u8]) {
         if group == Group::Sync {
             return self.barrier.deliver(from, bytes);
         }
@@ -111,16 +90,16 @@ impl Services {
             Some(Service::CFG) => self.cfg.deliver(from, bytes),
             Some(Service::CPG) => self.cpg.deliver(from, bytes),
             Some(Service::VOTEQUORUM) => {
-                if let Some(votes) = &mut self.votes {
-                    votes.deliver(from, bytes);
+                if let Some(votequorum) = &mut self.votequorum {
+                    votequorum.deliver(from, bytes);
                 }
             }
-            // A service that only others have.
+            // The service runs only on other nodes.
             Some(_) => {}
             None => {
                 self.dropped += 1;
                 let text = format!("Dropping a malformed service message from {from}");
-                self.out.push_back(Output::Log { part: PART, level: Level::Warning, text });
+                self.out.push_back(Output::Log { part: SUBSYSTEM, level: Level::Warning, text });
             }
         }
     }
@@ -131,17 +110,14 @@ impl Services {
             Service::CPG => self.cpg.accepted(conn),
             Service::QUORUM => self.quorum.accepted(conn),
             Service::VOTEQUORUM => {
-                if let Some(votes) = &mut self.votes {
-                    votes.accepted(conn);
+                if let Some(votequorum) = &mut self.votequorum {
+                    votequorum.accepted(conn);
                 }
             }
             _ => {}
         }
         self.clients.insert(conn, service);
-        let level = self.level(service);
-        if level > 0 {
-            self.out.push_back(Output::FlowControl { conn, level });
-        }
+        self.init_flow_control(conn, service);
     }
 
     fn closed(&mut self, conn: Conn) {
@@ -150,26 +126,26 @@ impl Services {
             Some(Service::CPG) => self.cpg.closed(conn),
             Some(Service::QUORUM) => self.quorum.closed(conn),
             Some(Service::VOTEQUORUM) => {
-                if let Some(votes) = &mut self.votes {
-                    votes.closed(conn);
+                if let Some(votequorum) = &mut self.votequorum {
+                    votequorum.closed(conn);
                 }
             }
             _ => {}
         }
     }
 
-    pub(crate) fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
+    pub(crate) fn on_request(&mut self, now: Now, conn: Conn, frame: &Frame) {
         let Some(service) = self.clients.get(&conn).copied() else { return };
-        if let Err(status) = self.may_serve(service, frame.id) {
-            return self.refuse(conn, service, frame, status);
+        if let Err(status) = self.admit(service, frame.id) {
+            return self.reject(conn, service, frame, status);
         }
         match service {
             Service::CFG => self.cfg.request(now, conn, frame),
             Service::CPG => self.cpg.request(conn, frame),
             Service::QUORUM => self.quorum.request(conn, frame),
             Service::VOTEQUORUM => {
-                if let Some(votes) = &mut self.votes {
-                    votes.request(now, conn, frame);
+                if let Some(votequorum) = &mut self.votequorum {
+                    votequorum.request(now, conn, frame);
                 }
             }
             _ => {}

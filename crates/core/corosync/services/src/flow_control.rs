@@ -1,74 +1,84 @@
-//! When requests of clients are served.
+//! Holds back the requests that send to the ring, while it synchronizes or its queue is full.
 
-use corosync_proto::{Output, Service, Status, response};
+use corosync_proto::{Output, Service, Status, cfg, cpg, error_reply, quorum, votequorum};
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level};
 
 use crate::Services;
 
-/// The one request that nobody waits for an answer to.
-const CPG_MCAST: i32 = 2;
-/// How many of them wait that came after the ring had stopped taking any: a
-/// driver has taken at most one of each client by then, so this exceeds the
-/// number of connections that a service accepts.
-const LATE_MAX: usize = 8192;
+/// The limit for multicasts that arrive just after flow control has begun. The driver has read at
+/// most one request from each client by then, and a service accepts fewer connections than this.
+const MAX_DEFERRED: usize = 8192;
+
+/// libqb's flow control levels.
+const LEVEL_OPEN: u8 = 0;
+const LEVEL_BLOCKED: u8 = 2;
 
 impl Services {
-    /// A request that does not exist is a mistake of the client; one that
-    /// sends must wait for the ring.
-    pub(crate) fn may_serve(&self, service: Service, id: i32) -> Result<(), Status> {
-        let (count, waits) = match service {
-            Service::CFG => (crate::cfg::REQUESTS, crate::cfg::flow_controlled(id)),
-            Service::CPG => (crate::cpg::ALL_GROUPS_REQUESTS, crate::cpg::flow_controlled(id)),
-            Service::QUORUM => (crate::quorum::REQUESTS, false),
-            Service::VOTEQUORUM => (crate::votequorum::REQUESTS, false),
-            _ => (0, false),
+    /// Rejects an unknown request, and a request that must wait for the ring.
+    pub(crate) fn admit(&self, service: Service, id: i32) -> Result<(), Status> {
+        let is_flow_controlled = match service {
+            Service::CFG => cfg::RequestId::from_code(id).map(crate::cfg::is_flow_controlled),
+            Service::CPG => cpg::RequestId::from_code(id).map(crate::cpg::is_flow_controlled),
+            Service::QUORUM => quorum::RequestId::from_code(id).map(|_| false),
+            Service::VOTEQUORUM => votequorum::RequestId::from_code(id).map(|_| false),
+            _ => None,
         };
-        if !(0..count).contains(&id) {
-            return Err(Status::InvalidParam);
-        }
-        if waits && (self.synchronizing || self.ring_full) {
+        if is_flow_controlled.ok_or(Status::InvalidParam)? && self.is_ring_blocked() {
             return Err(Status::TryAgain);
         }
         Ok(())
     }
 
-    pub(crate) fn refuse(&mut self, conn: Conn, service: Service, frame: &Frame, status: Status) {
-        if service != Service::CPG || frame.id != CPG_MCAST {
-            return self.out.push_back(response(conn, 0, status, Vec::new()));
+    pub(crate) fn reject(&mut self, conn: Conn, service: Service, frame: &Frame, status: Status) {
+        if service != Service::CPG || frame.id != cpg::RequestId::Mcast.code() {
+            return self.out.push_back(Output::Frame { conn, frame: error_reply(status) });
         }
-        // Its sender believes that it is sent, and was let send a moment ago.
-        if self.late.len() < LATE_MAX {
-            return self.late.push_back((conn, frame.clone()));
+        // A multicast has no reply, so its sender considers it sent and will not retry.
+        if self.deferred.len() < MAX_DEFERRED {
+            return self.deferred.push_back((conn, frame.clone()));
         }
         let text = format!(
-            "Dropping a cpg message: the limit is {LATE_MAX} messages waiting for the ring"
+            "Dropping a cpg message: the limit is {MAX_DEFERRED} messages waiting for the ring"
         );
-        self.out.push_back(Output::Log { part: "CPG", level: Level::Warning, text });
+        let part = crate::cpg::SUBSYSTEM;
+        self.out.push_back(Output::Log { part, level: Level::Warning, text });
     }
 
-    /// Serves one of those that came just after the ring had stopped taking
-    /// messages, when it takes some again. False: there is nothing to serve.
-    pub(crate) fn serve_late(&mut self, now: Now) -> bool {
-        if self.synchronizing || self.ring_full {
+    /// Executes the oldest deferred multicast, if the ring accepts messages. Returns whether it
+    /// did.
+    pub(crate) fn resume_deferred(&mut self, now: Now) -> bool {
+        if self.is_ring_blocked() {
             return false;
         }
-        let Some((conn, frame)) = self.late.pop_front() else { return false };
-        self.frame(now, conn, &frame);
+        let Some((conn, frame)) = self.deferred.pop_front() else { return false };
+        self.on_request(now, conn, &frame);
         true
     }
 
-    /// libqb's level for the clients of a service.
-    pub(crate) fn level(&self, service: Service) -> u8 {
-        let held = self.ring_full || (self.synchronizing && service != Service::VOTEQUORUM);
-        if held { 2 } else { 0 }
-    }
-
-    /// Tells all clients whether they are served.
-    pub(crate) fn regulate(&mut self) {
-        for (conn, service) in self.clients.clone() {
-            let level = self.level(service);
+    /// Applies flow control to a new client, which starts without it.
+    pub(crate) fn init_flow_control(&mut self, conn: Conn, service: Service) {
+        let level = self.flow_control_level(service);
+        if level != LEVEL_OPEN {
             self.out.push_back(Output::FlowControl { conn, level });
         }
+    }
+
+    /// Sets the flow control level of every client.
+    pub(crate) fn update_flow_control(&mut self) {
+        for (conn, service) in self.clients.clone() {
+            let level = self.flow_control_level(service);
+            self.out.push_back(Output::FlowControl { conn, level });
+        }
+    }
+
+    /// A synchronization does not block votequorum, because it may be waiting for a quorum device.
+    fn flow_control_level(&self, service: Service) -> u8 {
+        let is_blocked = self.ring_full || (self.synchronizing && service != Service::VOTEQUORUM);
+        if is_blocked { LEVEL_BLOCKED } else { LEVEL_OPEN }
+    }
+
+    fn is_ring_blocked(&self) -> bool {
+        self.synchronizing || self.ring_full
     }
 }

@@ -1,22 +1,22 @@
-//! The services above the ring, as one core.
+//! Corosync's services, as one state machine on top of totem.
 //!
-//! [`Services`] owns cpg, votequorum, quorum and cfg, and the barrier between
-//! them; it hands ordered messages to the service they are for, and requests of
-//! local clients to the service they connected to. The configuration map is
-//! the daemon's: its messages and its steps of synchronization leave as outputs
-//! (`Deliver`, `Step`), and [`Services::map_synchronized`] brings it back in.
+//! [`Services`] owns CPG, votequorum, quorum, cfg and the synchronization barrier. It routes each
+//! ring message to its service, and each request to the service that the client connected to.
+//!
+//! The daemon owns [`cmap`] and [`watchdog`], because it reads and writes the map itself. cmap's
+//! ring messages and synchronization steps therefore leave as the outputs `Deliver` and `Step`, and
+//! the daemon reports back with [`Services::cmap_sync_done`].
 //!
 //! ```text
-//!   ring events ─▶ ┌ barrier ┐ ─▶ messages to the ring
-//!   requests    ─▶ │ cpg     │ ─▶ answers and events to clients
-//!   timers      ─▶ │ votes ──┼▶ quorum
-//!                  └ cfg     ┘ ─▶ values for the map, files, log lines
+//!   ring events ─▶ ┌ barrier     ┐ ─▶ ring messages
+//!   requests    ─▶ │ cpg, cfg    │ ─▶ replies and events for clients
+//!   timers      ─▶ │ votequorum  │ ─▶ cmap keys, files, log lines
+//!                  └ └▶ quorum   ┘
 //! ```
 //!
-//! While the services of a new ring synchronize, requests that would send are
-//! held back (level 2), those of votequorum excepted, as its quorum device may
-//! be what the ring waits for. What comes in nevertheless is answered with
-//! `CS_ERR_TRY_AGAIN`.
+//! While a new ring synchronizes, flow control holds back the clients' requests. Votequorum is
+//! exempt, because the synchronization may be waiting for its quorum device. A request that arrives
+//! anyway and would send to the ring gets `CS_ERR_TRY_AGAIN`, except that a multicast is deferred.
 
 pub mod cfg;
 pub mod cmap;
@@ -30,13 +30,13 @@ mod tests;
 pub mod votequorum;
 pub mod watchdog;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use crate::cfg::Cfg;
 use crate::cpg::Cpg;
-use crate::sync::Barrier;
 use crate::quorum::Quorum;
-use crate::votequorum::VoteQuorum;
+use crate::sync::Barrier;
+use crate::votequorum::{ConfigError, VoteQuorum};
 use corosync_proto::{Group, MapValue, Output, Service, SyncStep};
 use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::cluster::{Node, RingId};
@@ -45,21 +45,23 @@ use sansio::{Core, Mono, Now, TimerId};
 
 pub use dispatch::Input;
 
-/// Whose name the log shows for what is no single service's.
-const PART: &str = "MAIN";
+/// The subsystem for log lines that belong to no single service.
+const SUBSYSTEM: &str = "MAIN";
 /// Pacemaker's controllers count the terminating NUL as part of their group's name.
 const CONTROLLER_GROUPS: [&[u8]; 2] = [b"crmd\0", b"crmd"];
 
-/// What the services are told at their start.
+/// The startup configuration of the services.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
-    /// None: no provider of quorum, everybody may act.
+    /// `None` if there is no quorum provider, in which case the node is always quorate.
+    #[deprecated = "later:votes=votequorum"]
     pub votes: Option<crate::votequorum::Config>,
-    /// Content of [`crate::votequorum::FILE`], if it exists.
+    /// The content of [`votequorum::TRACKING_FILE`], if it exists.
     pub tracked_votes: Option<Vec<u8>>,
     /// Whether Pacemaker has not run on this node since it booted.
     pub has_run_no_resource_manager: bool,
-    /// How a node's addresses are shown in `runtime.members.N.ip`.
+    /// The value of `runtime.members.N.ip` for each node.
+    #[deprecated = "later:shown_addresses=member_addresses"]
     pub shown_addresses: BTreeMap<Node, String>,
 }
 
@@ -69,74 +71,74 @@ pub struct Services {
     me: Node,
     barrier: Barrier,
     cpg: Cpg,
-    votes: Option<VoteQuorum>,
+    votequorum: Option<VoteQuorum>,
     quorum: Quorum,
     cfg: Cfg,
-    /// Each connection's service.
+    /// The service that each local client is connected to.
     clients: BTreeMap<Conn, Service>,
-    shown_addresses: BTreeMap<Node, String>,
+    member_addresses: BTreeMap<Node, String>,
     join_counts: BTreeMap<Node, u32>,
-    members: BTreeSet<Node>,
+
     synchronizing: bool,
-    /// The ring cannot take more messages now.
+    /// Whether totem's send queue is full.
     ring_full: bool,
-    /// Messages of clients that wait until the ring takes some again.
-    late: VecDeque<(Conn, Frame)>,
+    /// Multicasts that arrived just after flow control began, and wait for the ring.
+    deferred: VecDeque<(Conn, Frame)>,
     dropped: u64,
     out: VecDeque<Output>,
 }
 
 impl Services {
-    /// The services of a node that is in no ring yet.
+    /// Starts the services of a node that is in no ring yet.
     ///
     /// # Errors
-    /// The configuration contradicts itself.
-    pub fn new(me: Node, config: Config) -> Result<Self, String> {
+    /// The quorum options are incomplete or contradictory.
+    pub fn new(me: Node, config: Config) -> Result<Self, ConfigError> {
         let tracked = config.tracked_votes.as_deref();
-        let mut votes =
-            config.votes.map(|votes| VoteQuorum::new(me, votes, tracked)).transpose()?;
-        if let Some(votes) = votes.as_mut().filter(|_| config.has_run_no_resource_manager) {
-            votes.mark_idle(me);
+        let mut votequorum =
+            config.votes.map(|options| VoteQuorum::new(me, options, tracked)).transpose()?;
+        if let Some(votequorum) = votequorum.as_mut().filter(|_| config.has_run_no_resource_manager)
+        {
+            votequorum.mark_idle(me);
         }
-        let mut own = vec![Service::CMAP, Service::CPG, Service::QUORUM];
-        own.extend(votes.as_ref().map(|_| Service::VOTEQUORUM));
+        let mut local_services = vec![Service::CMAP, Service::CPG, Service::QUORUM];
+        local_services.extend(votequorum.as_ref().map(|_| Service::VOTEQUORUM));
         let mut this = Self {
             me,
-            barrier: Barrier::new(own),
+            barrier: Barrier::new(local_services),
             cpg: Cpg::new(me),
-            quorum: Quorum::new(votes.is_some()),
-            votes,
+            quorum: Quorum::new(votequorum.is_some()),
+            votequorum,
             cfg: Cfg::new(me),
             clients: BTreeMap::new(),
-            shown_addresses: config.shown_addresses,
+            member_addresses: config.shown_addresses,
             join_counts: BTreeMap::new(),
-            members: BTreeSet::new(),
+
             synchronizing: true,
             ring_full: false,
-            late: VecDeque::new(),
+            deferred: VecDeque::new(),
             dropped: 0,
             out: VecDeque::new(),
         };
-        this.collect(Now::default());
+        this.pump(Now::default());
         Ok(this)
     }
 
-    /// The cfg service, to be told of links and addresses.
+    /// The cfg service, to which the daemon reports links and addresses.
     pub fn cfg_mut(&mut self) -> &mut Cfg {
         &mut self.cfg
     }
 
     /// Sets the `runtime.members.N.ip` of a node that was not configured at startup.
-    pub fn show_address(&mut self, node: Node, shown: String) {
-        self.shown_addresses.insert(node, shown);
+    #[deprecated = "later:show_address=set_member_address"]
+    pub fn show_address(&mut self, node: Node, address: String) {
+        self.member_addresses.insert(node, address);
     }
 
-    /// This node.
     pub fn node(&self) -> Node {
         self.me
     }
 
-    /// The process groups.
     pub fn cpg(&self) -> &Cpg {
         &self.cpg
     }
@@ -146,83 +148,85 @@ impl Services {
         self.cpg.restrict(conn);
     }
 
-    /// The votes, if anybody counts them.
+    /// Votequorum, if it is the quorum provider.
+    #[deprecated = "later:votes=votequorum"]
     pub fn votes(&self) -> Option<&VoteQuorum> {
-        self.votes.as_ref()
+        self.votequorum.as_ref()
     }
 
-    /// Whether this node may act.
     pub fn is_quorate(&self) -> bool {
         self.quorum.is_quorate()
     }
 
-    /// Whether a synchronization is under way, or no ring has formed yet.
+    /// Whether a synchronization is in progress, or no ring has formed yet.
     pub fn is_synchronizing(&self) -> bool {
         self.synchronizing
     }
 
-    /// How many messages were malformed or for nobody.
+    /// The number of ring messages that were dropped as malformed or unexpected.
     pub fn dropped(&self) -> u64 {
-        let votes = self.votes.as_ref().map_or(0, VoteQuorum::dropped);
-        self.dropped + self.barrier.dropped() + self.cpg.dropped() + self.cfg.dropped() + votes
+        let votequorum = self.votequorum.as_ref().map_or(0, VoteQuorum::dropped);
+        self.dropped + self.barrier.dropped() + self.cpg.dropped() + self.cfg.dropped() + votequorum
     }
 
-    /// The configuration was read again.
+    /// Applies the quorum options of a reloaded configuration.
     pub fn reconfigure(&mut self, now: Now, config: &crate::votequorum::Config) {
-        if let Some(votes) = &mut self.votes {
-            votes.reconfigure(config);
+        if let Some(votequorum) = &mut self.votequorum {
+            votequorum.reconfigure(config);
         }
-        self.collect(now);
+        self.pump(now);
     }
 
-    /// An administrator set `quorum.cancel_wait_for_all`.
+    /// Ends the wait of `wait_for_all`, in response to `quorum.cancel_wait_for_all`.
     pub fn cancel_wait_for_all(&mut self, now: Now) {
-        if let Some(votes) = &mut self.votes {
-            votes.cancel_wait_for_all();
+        if let Some(votequorum) = &mut self.votequorum {
+            votequorum.cancel_wait_for_all();
         }
-        self.collect(now);
+        self.pump(now);
     }
 
-    /// The node is about to leave the ring in good order.
+    /// Announces a clean shutdown, before the node leaves the ring.
     pub fn leave(&mut self, now: Now) {
-        if let Some(votes) = &mut self.votes {
-            votes.leave();
+        if let Some(votequorum) = &mut self.votequorum {
+            votequorum.leave();
         }
-        self.collect(now);
+        self.pump(now);
     }
 
-    /// Handles one deadline that is due, and names its timer.
+    /// Handles one timer that is due, and returns its name.
+    #[deprecated = "later:handle_due=handle_next_timeout"]
     pub fn handle_due(&mut self, now: Now) -> Option<&'static str> {
         let timer = if self.cfg.poll_timeout().is_some_and(|at| at <= now.mono) {
             self.cfg.handle_timeout(now);
             Some(crate::cfg::Timer::Shutdown.name())
         } else {
-            let votes = self.votes.as_mut();
-            votes.and_then(|votes| votes.handle_timeout(now)).map(TimerId::name)
+            let votequorum = self.votequorum.as_mut();
+            votequorum.and_then(|votequorum| votequorum.handle_timeout(now)).map(TimerId::name)
         };
-        self.collect(now);
+        self.pump(now);
         timer
     }
 
-    /// Every timer of the services by name.
+    /// The names of all timers.
     pub fn timers() -> Vec<&'static str> {
-        let votes = crate::votequorum::Timer::ALL.iter().map(|timer| timer.name());
-        crate::cfg::Timer::ALL.iter().map(|timer| timer.name()).chain(votes).collect()
+        let votequorum = crate::votequorum::Timer::ALL.iter().map(|timer| timer.name());
+        crate::cfg::Timer::ALL.iter().map(|timer| timer.name()).chain(votequorum).collect()
     }
 
-    /// The map has said what others must know.
+    /// Reports that the daemon has completed cmap's `Process` step.
+    #[deprecated = "later:map_synchronized=cmap_sync_done"]
     pub fn map_synchronized(&mut self, now: Now) {
         self.barrier.processed(Service::CMAP);
-        self.collect(now);
+        self.pump(now);
     }
 
-    fn configuration(&mut self, now: Now, configuration: &Configuration) {
+    fn on_configuration(&mut self, now: Now, configuration: &Configuration) {
         self.synchronizing = true;
-        self.regulate();
+        self.update_flow_control();
         for node in &configuration.left {
             self.publish_member(*node, "left");
         }
-        // Both configurations of a change may name who is new; it counts once.
+        // Both the transitional and the regular configuration may list a new node. Count it once.
         let regular = configuration.kind == ConfigurationKind::Regular;
         for node in configuration.joined.iter().filter(|_| regular) {
             let count = self.join_counts.entry(*node).or_default();
@@ -231,11 +235,10 @@ impl Services {
             self.publish_joined(*node, count);
         }
         if regular {
-            self.members.clone_from(&configuration.members);
             self.cfg.set_members(configuration.members.clone());
         }
         self.barrier.configuration(configuration);
-        self.collect(now);
+        self.pump(now);
     }
 
     fn publish_member(&mut self, node: Node, status: &str) {
@@ -244,71 +247,72 @@ impl Services {
     }
 
     fn publish_joined(&mut self, node: Node, count: u32) {
-        let key = |what: &str| format!("runtime.members.{}.{what}", node.0);
+        let key = |field: &str| format!("runtime.members.{}.{field}", node.0);
         if count == 1 {
-            let shown = self.shown_addresses.get(&node).cloned().unwrap_or_default();
-            self.out.push_back(Output::MapSet { key: key("ip"), value: MapValue::Text(shown) });
+            let address = self.member_addresses.get(&node).cloned().unwrap_or_default();
+            self.out.push_back(Output::MapSet { key: key("ip"), value: MapValue::Text(address) });
         }
         let value = MapValue::U32(count);
         self.out.push_back(Output::MapSet { key: key("join_count"), value });
         self.publish_member(node, "joined");
     }
 
-    /// Brings what the services want done into one order, and moves on the
-    /// barrier as far as it goes.
-    fn collect(&mut self, now: Now) {
+    /// Collects the services' outputs in one order, and advances the synchronization as far as
+    /// possible.
+    fn pump(&mut self, now: Now) {
         loop {
-            self.collect_services();
+            self.collect_outputs();
             if let Some(output) = self.barrier.poll_output() {
-                self.barrier_wants(now, output);
-            } else if !self.retry_processing() && !self.serve_late(now) {
+                self.on_barrier_output(now, output);
+            } else if !self.process_votequorum() && !self.resume_deferred(now) {
                 return;
             }
         }
     }
 
-    fn collect_services(&mut self) {
+    fn collect_outputs(&mut self) {
         self.update_idle_nodes();
         while let Some(output) = self.cpg.poll_output().or_else(|| self.cfg.poll_output()) {
             self.out.push_back(output);
         }
-        while let Some(output) = self.votes.as_mut().and_then(VoteQuorum::poll_output) {
+        while let Some(output) = self.votequorum.as_mut().and_then(VoteQuorum::poll_output) {
             match output {
                 Output::Quorum(view) => {
-                    self.quorum.decided(view);
-                    self.collect_quorum();
+                    self.quorum.set_view(view);
+                    self.collect_quorum_outputs();
                 }
                 other => self.out.push_back(other),
             }
         }
-        self.collect_quorum();
+        self.collect_quorum_outputs();
     }
 
-    /// [VQ-17] A node is not idle while its controller is in its process group.
+    /// [VQ-17] A process in the idle group marks its node as idle. A controller that is still in
+    /// its own group overrides that.
     fn update_idle_nodes(&mut self) {
-        let Some(votes) = &mut self.votes else { return };
+        let Some(votequorum) = &mut self.votequorum else { return };
         let marker = Some(corosync_proto::IDLE_GROUP.as_bytes());
         let is_marker = |it: &&crate::cpg::Process| it.group.bytes().strip_suffix(b"\0") == marker;
-        self.cpg.processes().iter().filter(is_marker).for_each(|it| votes.mark_idle(it.node));
-        if !votes.idle_nodes().is_empty() {
+        self.cpg.processes().iter().filter(is_marker).for_each(|it| votequorum.mark_idle(it.node));
+        if !votequorum.idle_nodes().is_empty() {
             let is_controller =
                 |process: &&crate::cpg::Process| CONTROLLER_GROUPS.contains(&process.group.bytes());
             self.cpg
                 .processes()
                 .iter()
                 .filter(is_controller)
-                .for_each(|it| votes.mark_busy(it.node));
+                .for_each(|it| votequorum.mark_busy(it.node));
         }
-        self.quorum.set_idle_nodes(votes.idle_nodes());
+        self.quorum.set_idle_nodes(votequorum.idle_nodes());
     }
 
-    fn collect_quorum(&mut self) {
+    fn collect_quorum_outputs(&mut self) {
         while let Some(output) = self.quorum.poll_output() {
             self.out.push_back(output);
         }
     }
 
-    fn barrier_wants(&mut self, now: Now, output: crate::sync::Output) {
+    fn on_barrier_output(&mut self, now: Now, output: crate::sync::Output) {
         match output {
             crate::sync::Output::Mcast(bytes) => {
                 let guarantee = corosync_proto::Guarantee::Agreed;
@@ -318,8 +322,8 @@ impl Services {
                 self.step(Service::CMAP, SyncStep::Init(start.clone()));
                 self.cpg.sync_init(&start);
                 self.quorum.sync_init(&start);
-                if let Some(votes) = &mut self.votes {
-                    votes.sync_init(now, &start);
+                if let Some(votequorum) = &mut self.votequorum {
+                    votequorum.sync_init(now, &start);
                 }
             }
             crate::sync::Output::Process(service) => self.process(service),
@@ -329,7 +333,7 @@ impl Services {
                 Service::CPG => self.cpg.sync_abort(),
                 _ => {}
             },
-            crate::sync::Output::Completed(ring) => self.completed(ring),
+            crate::sync::Output::Completed(ring) => self.on_sync_completed(ring),
         }
     }
 
@@ -337,27 +341,31 @@ impl Services {
         self.out.push_back(Output::Step { service, step });
     }
 
+    /// Runs a service's `Process` step. cmap and votequorum may complete it later.
     fn process(&mut self, service: Service) {
         match service {
             Service::CMAP => self.step(Service::CMAP, SyncStep::Process),
             Service::CPG => {
                 self.cpg.sync_process();
-                self.collect_services();
+                self.collect_outputs();
                 self.barrier.processed(Service::CPG);
             }
             Service::VOTEQUORUM => {
-                self.retry_processing();
+                self.process_votequorum();
             }
             _ => self.barrier.processed(service),
         }
     }
 
-    /// Votequorum may wait for its device. True: it has just become ready.
-    fn retry_processing(&mut self) -> bool {
-        let turn = self.barrier.processing() == Some(Service::VOTEQUORUM);
-        let Some(votes) = self.votes.as_mut().filter(|_| turn) else { return false };
-        let ready = votes.sync_process();
-        self.collect_services();
+    /// Runs votequorum's `Process` step, which repeats while it waits for the quorum device.
+    /// Returns whether the step has completed in this call.
+    fn process_votequorum(&mut self) -> bool {
+        let is_its_turn = self.barrier.processing() == Some(Service::VOTEQUORUM);
+        let Some(votequorum) = self.votequorum.as_mut().filter(|_| is_its_turn) else {
+            return false;
+        };
+        let ready = votequorum.sync_process();
+        self.collect_outputs();
         if ready {
             self.barrier.processed(Service::VOTEQUORUM);
         }
@@ -370,21 +378,21 @@ impl Services {
             Service::CPG => self.cpg.sync_activate(),
             Service::QUORUM => self.quorum.sync_activate(),
             Service::VOTEQUORUM => {
-                if let Some(votes) = &mut self.votes {
-                    votes.sync_activate();
+                if let Some(votequorum) = &mut self.votequorum {
+                    votequorum.sync_activate();
                 }
             }
             _ => {}
         }
     }
 
-    fn completed(&mut self, ring: RingId) {
+    fn on_sync_completed(&mut self, ring: RingId) {
         self.synchronizing = false;
         let level = sansio::edge::Level::Notice;
         let text = "Completed service synchronization, ready to provide service.".into();
-        self.out.push_back(Output::Log { part: PART, level, text });
+        self.out.push_back(Output::Log { part: SUBSYSTEM, level, text });
         self.out.push_back(Output::Synchronized(ring));
-        self.regulate();
+        self.update_flow_control();
     }
 }
 
@@ -393,8 +401,8 @@ impl Core for Services {
     type Output = Output;
 
     fn handle(&mut self, now: Now, input: Input) {
-        self.take(now, input);
-        self.collect(now);
+        self.dispatch(now, input);
+        self.pump(now);
     }
 
     fn handle_timeout(&mut self, now: Now) {
@@ -406,7 +414,7 @@ impl Core for Services {
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        let votes = self.votes.as_ref().and_then(VoteQuorum::poll_timeout);
-        votes.into_iter().chain(self.cfg.poll_timeout()).min()
+        let votequorum = self.votequorum.as_ref().and_then(VoteQuorum::poll_timeout);
+        votequorum.into_iter().chain(self.cfg.poll_timeout()).min()
     }
 }

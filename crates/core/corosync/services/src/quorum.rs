@@ -1,52 +1,40 @@
-//! The quorum service: who is in the ring, and whether that is enough.
+//! The quorum service, which reports the membership and whether it is quorate.
+//!
+//! It calculates nothing itself. Votequorum provides the result, and without a provider the node is
+//! always quorate.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use corosync_proto::{
-    Layout, Output, QuorumView, Status, SyncStart, TRACK_IDLE_NODES, View, event, response,
+use corosync_proto::quorum::{
+    Ack, MODEL_V0, MODEL_V1, NodeListNotification, Notification, NotificationV1, QuorateReply,
+    QuorumType, Request, RequestId, TrackFlags,
 };
+use corosync_proto::{Output, QuorumView, Status, SyncStart, error_reply};
 use sansio::cluster::{Node, RingId};
 use sansio::edge::{Channel, Conn, Frame, Level};
-use sansio::wire::Malformed;
 
-use crate::votequorum::requests::{TRACK_CHANGES, TRACK_CHANGES_ONLY, TRACK_CURRENT};
-
-/// The service's name in the log.
-const PART: &str = "QUORUM";
-
-const GETQUORATE: i32 = 0;
-const TRACKSTART: i32 = 1;
-const TRACKSTOP: i32 = 2;
-const GETTYPE: i32 = 3;
-const MODEL_GETTYPE: i32 = 4;
-
-/// How many requests there are; higher ids do not exist.
-pub const REQUESTS: i32 = 5;
-
-const NOTIFICATION: i32 = 3;
-const GETTYPE_ANSWER: i32 = 4;
-const MODEL_GETTYPE_ANSWER: i32 = 5;
-const V1_NOTIFICATION: i32 = 6;
-const V1_NODELIST: i32 = 7;
+const SUBSYSTEM: &str = "QUORUM";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Client {
-    /// Model 1 knows ring ids and who joined and left.
+    /// The API model, which selects the format of the notifications.
     model: u32,
-    tracking: bool,
+    is_tracking: bool,
     wants_idle_nodes: bool,
 }
 
-/// The service of one node.
+/// The quorum service of one node.
 #[derive(Clone, Debug)]
-pub struct Quorum {
-    /// Whether votes are counted at all; without them everybody may act.
-    has_provider: bool,
-    quorate: bool,
+pub(crate) struct Quorum {
+    quorum_type: QuorumType,
+    /// The provider's last result. During a synchronization, it describes an earlier ring.
     view: QuorumView,
-    members: BTreeSet<Node>,
+    /// The newest ring and its members.
     ring: RingId,
+    members: BTreeSet<Node>,
+    /// The members of the last synchronized ring.
     old_members: BTreeSet<Node>,
+    /// The changes since that ring. A node that has been in another ring meanwhile is in both sets.
     left: BTreeSet<Node>,
     joined: BTreeSet<Node>,
     idle: BTreeSet<Node>,
@@ -55,15 +43,13 @@ pub struct Quorum {
 }
 
 impl Quorum {
-    /// A node in no ring; `has_provider`: votequorum decides who may act.
-    pub fn new(has_provider: bool) -> Self {
+    pub(crate) fn new(has_provider: bool) -> Self {
         let ring = RingId { rep: Node(0), seq: 0 };
         Self {
-            has_provider,
-            quorate: !has_provider,
+            quorum_type: if has_provider { QuorumType::SET } else { QuorumType::FREE },
             view: QuorumView { members: BTreeSet::new(), quorate: !has_provider, ring },
-            members: BTreeSet::new(),
             ring,
+            members: BTreeSet::new(),
             old_members: BTreeSet::new(),
             left: BTreeSet::new(),
             joined: BTreeSet::new(),
@@ -73,191 +59,144 @@ impl Quorum {
         }
     }
 
-    /// Whether this node may act.
-    pub fn is_quorate(&self) -> bool {
-        self.quorate
+    pub(crate) fn is_quorate(&self) -> bool {
+        self.view.quorate
     }
 
-    /// The next thing to do.
-    pub fn poll_output(&mut self) -> Option<Output> {
+    pub(crate) fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
 
-    /// [VQ-17] Sets the members that have run no resource manager since they booted.
-    pub fn set_idle_nodes(&mut self, idle: &BTreeSet<Node>) {
+    /// [VQ-17] Sets the idle members that later notifications report.
+    pub(crate) fn set_idle_nodes(&mut self, idle: &BTreeSet<Node>) {
         if self.idle != *idle {
             self.idle.clone_from(idle);
         }
     }
 
-    /// Votequorum has decided.
-    pub fn decided(&mut self, view: QuorumView) {
-        if view.quorate != self.quorate {
-            let text = match view.quorate {
-                true => "This node is within the primary component and will provide service.",
-                false => {
-                    "This node is within the non-primary component and will NOT provide any \
-                     services."
-                }
+    /// Records a result of votequorum, and notifies the tracking clients.
+    pub(crate) fn set_view(&mut self, view: QuorumView) {
+        if view.quorate != self.view.quorate {
+            let text = if view.quorate {
+                "This node is within the primary component and will provide service."
+            } else {
+                "This node is within the non-primary component and will NOT provide any services."
             };
-            self.out.push_back(Output::Log { part: PART, level: Level::Notice, text: text.into() });
+            self.log(text.into());
             self.out.push_back(Output::Quorate(view.quorate));
         }
-        self.quorate = view.quorate;
         self.log_nodes("Members", &view.members);
         self.view = view;
         for conn in self.trackers() {
-            self.tell_view(conn);
+            self.notify_view(conn);
         }
     }
 
-    /// A new ring.
-    pub fn sync_init(&mut self, start: &SyncStart) {
+    /// Records a new ring, and logs the nodes that joined and left.
+    pub(crate) fn sync_init(&mut self, start: &SyncStart) {
         self.members.clone_from(&start.members);
         self.ring = start.ring;
         let stayed = &(&self.old_members & &start.came_along) & &start.members;
         self.left = &self.old_members - &stayed;
         self.joined = &start.members - &stayed;
         self.log_nodes("Sync members", &start.members);
-        for (what, nodes) in
-            [("Sync joined", self.joined.clone()), ("Sync left", self.left.clone())]
-        {
+        let changes = [("Sync joined", self.joined.clone()), ("Sync left", self.left.clone())];
+        for (label, nodes) in changes {
             if !nodes.is_empty() {
-                self.log_nodes(what, &nodes);
+                self.log_nodes(label, &nodes);
             }
         }
     }
 
-    /// All members are through.
-    pub fn sync_activate(&mut self) {
+    /// Reports the new membership to the tracking clients.
+    pub(crate) fn sync_activate(&mut self) {
         self.old_members.clone_from(&self.members);
         for conn in self.trackers() {
-            self.tell_nodes(conn, true);
+            self.notify_node_list(conn, to_vec(&self.joined), to_vec(&self.left));
         }
     }
 
-    /// A client has connected.
-    pub fn accepted(&mut self, conn: Conn) {
-        self.clients.insert(conn, Client { model: 0, tracking: false, wants_idle_nodes: false });
+    pub(crate) fn accepted(&mut self, conn: Conn) {
+        let client = Client { model: MODEL_V0, is_tracking: false, wants_idle_nodes: false };
+        self.clients.insert(conn, client);
     }
 
-    /// A client has gone.
-    pub fn closed(&mut self, conn: Conn) {
+    pub(crate) fn closed(&mut self, conn: Conn) {
         self.clients.remove(&conn);
     }
 
-    /// Serves a request.
-    pub fn request(&mut self, conn: Conn, frame: &Frame) {
-        if frame.channel != Channel::Request || !self.clients.contains_key(&conn) {
+    pub(crate) fn request(&mut self, conn: Conn, frame: &Frame) {
+        if frame.channel != Channel::Request {
             return;
         }
-        if self.serve(conn, frame.id, &View::request(&frame.body)).is_err() {
-            self.answer(conn, 0, Status::InvalidParam, Vec::new());
-        }
-    }
-
-    fn serve(&mut self, conn: Conn, id: i32, view: &View<'_>) -> Result<(), Malformed> {
-        let kind = u32::from(self.has_provider);
-        match id {
-            GETQUORATE => {
-                let body = Layout::response(32).u32(24, self.quorate.into()).finish();
-                self.answer(conn, GETQUORATE, Status::Ok, body);
-            }
-            TRACKSTART => self.track(conn, view.u32(16, "flags")?),
-            TRACKSTOP => {
-                if let Some(client) = self.clients.get_mut(&conn) {
-                    client.tracking = false;
-                }
-                // A client that did not track is told the same.
-                self.answer(conn, TRACKSTOP, Status::Ok, Vec::new());
-            }
-            GETTYPE => {
-                let body = Layout::response(32).u32(24, kind).finish();
-                self.answer(conn, GETTYPE_ANSWER, Status::Ok, body);
-            }
-            MODEL_GETTYPE => {
-                let model = view.u32(16, "a model")?;
-                let known = model <= 1;
-                if let Some(client) = self.clients.get_mut(&conn).filter(|_| known) {
-                    client.model = model;
-                }
-                let status = if known { Status::Ok } else { Status::InvalidParam };
-                let body = Layout::response(32).u32(24, kind).finish();
-                self.answer(conn, MODEL_GETTYPE_ANSWER, status, body);
-            }
-            _ => self.answer(conn, 0, Status::InvalidParam, Vec::new()),
-        }
-        Ok(())
-    }
-
-    fn track(&mut self, conn: Conn, wanted: u32) {
-        if let Some(client) = self.clients.get_mut(&conn) {
-            client.wants_idle_nodes = wanted & TRACK_IDLE_NODES != 0;
-        }
-        if wanted & (TRACK_CURRENT | TRACK_CHANGES) != 0 {
-            self.tell_nodes(conn, false);
-            self.tell_view(conn);
-        }
         let Some(client) = self.clients.get_mut(&conn) else { return };
-        let status = if client.tracking { Status::Exist } else { Status::Ok };
-        client.tracking |= wanted & (TRACK_CHANGES | TRACK_CHANGES_ONLY) != 0;
-        self.answer(conn, TRACKSTART, status, Vec::new());
-    }
-
-    fn answer(&mut self, conn: Conn, id: i32, status: Status, body: Vec<u8>) {
-        self.out.push_back(response(conn, id, status, body));
+        let id = RequestId::from_code(frame.id);
+        let reply = match id.and_then(|id| Request::decode(id, &frame.body).ok()) {
+            Some(Request::GetQuorate) => QuorateReply { quorate: self.view.quorate }.encode(),
+            Some(Request::TrackStart(flags)) => {
+                let status = if client.is_tracking { Status::Exist } else { Status::Ok };
+                client.is_tracking |= flags.wants_changes();
+                client.wants_idle_nodes = flags.contains(TrackFlags::IDLE_NODES);
+                if flags.wants_current_state() {
+                    self.notify_node_list(conn, Vec::new(), Vec::new());
+                    self.notify_view(conn);
+                }
+                Ack::TrackStart.encode(status)
+            }
+            // This succeeds even if the client was not tracking.
+            Some(Request::TrackStop) => {
+                client.is_tracking = false;
+                Ack::TrackStop.encode(Status::Ok)
+            }
+            Some(Request::GetType) => self.quorum_type.encode(),
+            Some(Request::ModelGetType { model: model @ (MODEL_V0 | MODEL_V1) }) => {
+                client.model = model;
+                self.quorum_type.encode_for_model(Status::Ok)
+            }
+            Some(Request::ModelGetType { .. }) => {
+                self.quorum_type.encode_for_model(Status::InvalidParam)
+            }
+            None => error_reply(Status::InvalidParam),
+        };
+        self.out.push_back(Output::Frame { conn, frame: reply });
     }
 
     fn trackers(&self) -> Vec<Conn> {
-        self.clients.iter().filter(|(_, c)| c.tracking).map(|(conn, _)| *conn).collect()
+        self.clients.iter().filter(|(_, it)| it.is_tracking).map(|(conn, _)| *conn).collect()
     }
 
-    fn model(&self, conn: Conn) -> u32 {
-        self.clients.get(&conn).map_or(0, |client| client.model)
-    }
-
-    fn tell_view(&mut self, conn: Conn) {
-        let members = &self.view.members;
-        let quorate = u32::from(self.quorate);
-        // The list begins inside the last padding of the structure, whose size
-        // is counted nevertheless.
-        let (id, size, layout) = if self.model(conn) == 0 {
-            let layout = Layout::response(48).u32(24, quorate).u64(32, self.view.ring.seq);
-            (NOTIFICATION, 48, layout.count(40, members.len()))
+    fn notify_view(&mut self, conn: Conn) {
+        let Some(client) = self.clients.get(&conn) else { return };
+        let QuorumView { quorate, ring, .. } = self.view;
+        let members = to_vec(&self.view.members);
+        let idle = client.wants_idle_nodes.then(|| to_vec(&self.idle));
+        let frame = if client.model == MODEL_V0 {
+            Notification { quorate, ring_seq: ring.seq, members, idle }.encode()
         } else {
-            let layout = Layout::response(56).u32(24, quorate).ring(32, self.view.ring);
-            (V1_NOTIFICATION, 56, layout.count(48, members.len()))
+            NotificationV1 { quorate, ring, members, idle }.encode()
         };
-        let mut body = with_list(layout, size - 4, members.iter());
-        if self.clients.get(&conn).is_some_and(|client| client.wants_idle_nodes) {
-            let ids = self.idle.iter().map(|node| node.0);
-            let count = u32::try_from(self.idle.len()).unwrap_or(0);
-            body.extend(std::iter::once(count).chain(ids).flat_map(u32::to_le_bytes));
-        }
-        self.out.push_back(event(conn, id, Status::Ok, body));
+        self.out.push_back(Output::Frame { conn, frame });
     }
 
-    fn tell_nodes(&mut self, conn: Conn, changes: bool) {
-        if self.model(conn) == 0 {
-            return;
+    /// Only clients of model 1 get this event.
+    fn notify_node_list(&mut self, conn: Conn, joined: Vec<Node>, left: Vec<Node>) {
+        if self.clients.get(&conn).is_some_and(|client| client.model != MODEL_V0) {
+            let members = to_vec(&self.members);
+            let frame = NodeListNotification { ring: self.ring, members, joined, left }.encode();
+            self.out.push_back(Output::Frame { conn, frame });
         }
-        let none = BTreeSet::new();
-        let (joined, left) = if changes { (&self.joined, &self.left) } else { (&none, &none) };
-        let layout = Layout::response(64).ring(24, self.ring).count(40, self.members.len());
-        let layout = layout.count(48, joined.len()).count(56, left.len());
-        let body = with_list(layout, 60, self.members.iter().chain(joined).chain(left));
-        self.out.push_back(event(conn, V1_NODELIST, Status::Ok, body));
     }
 
-    fn log_nodes(&mut self, what: &str, nodes: &BTreeSet<Node>) {
+    fn log_nodes(&mut self, label: &str, nodes: &BTreeSet<Node>) {
         let list: String = nodes.iter().map(|node| format!(" {}", node.0)).collect();
-        let text = format!("{what}[{}]:{list}", nodes.len());
-        self.out.push_back(Output::Log { part: PART, level: Level::Notice, text });
+        self.log(format!("{label}[{}]:{list}", nodes.len()));
+    }
+
+    fn log(&mut self, text: String) {
+        self.out.push_back(Output::Log { part: SUBSYSTEM, level: Level::Notice, text });
     }
 }
 
-/// Makes room for the list behind the structure, then writes it from `at` on.
-fn with_list<'a>(layout: Layout, at: usize, nodes: impl Iterator<Item = &'a Node>) -> Vec<u8> {
-    let list: Vec<u8> = nodes.flat_map(|node| node.0.to_le_bytes()).collect();
-    layout.then(&vec![0; list.len()]).raw(at, &list).finish()
+fn to_vec(nodes: &BTreeSet<Node>) -> Vec<Node> {
+    nodes.iter().copied().collect()
 }

@@ -1,8 +1,8 @@
-//! The services of one node behind real local sockets.
+//! The services of one node, served on real libqb sockets.
 //!
-//! A ring of one in memory stands below them: what is sent is delivered back.
-//! Unmodified clients of Corosync's libraries talk to it as to a daemon; tests
-//! compare what they print with what they print on the reference.
+//! An in-memory ring of one node replaces totem, and delivers every message back to its sender.
+//! Unmodified clients of Corosync's libraries connect as they would to the daemon, and the tests
+//! compare their output with that against upstream.
 
 mod thread;
 
@@ -11,7 +11,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 
-use corosync_proto::{Group, MapValue, Output, Service, Status, SyncStep};
+use corosync_proto::{Group, Output, Service, Status, SyncStep};
 use qb_ipc::{ConnNumbers, Event, Frame, Server, ServerConfig, allow_all};
 use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::cluster::{Node, RingId};
@@ -21,45 +21,44 @@ use services::cfg::{Interface, LinkStatus, NodeStatus};
 use services::cmap::{Store, Value, stats::NoStats};
 use services::{Input, Services};
 
-pub use thread::Solo;
+pub use thread::SingleNode;
 
 const SERVED: [Service; 5] =
     [Service::CMAP, Service::CFG, Service::CPG, Service::QUORUM, Service::VOTEQUORUM];
 
-/// One node with its sockets.
+/// The services and their IPC servers.
 struct Daemon {
     services: Services,
     store: Store,
-    map: services::cmap::service::Service,
+    map: services::cmap::service::CmapService,
     servers: Vec<(Service, Server)>,
-    owners: BTreeMap<Conn, usize>,
+    server_of: BTreeMap<Conn, usize>,
     ring: VecDeque<(Group, Vec<u8>)>,
     started: Instant,
-    ended: bool,
+    has_exited: bool,
     log: Vec<String>,
 }
 
 impl Daemon {
-    /// Forms the ring of node 1 and opens the sockets of the present network
-    /// namespace.
+    /// Forms a ring of node 1, and listens in the current network namespace.
     fn start(votes: services::votequorum::Config) -> io::Result<Self> {
         let config = services::Config { votes: Some(votes), ..services::Config::default() };
         let services = Services::new(Node(1), config).map_err(io::Error::other)?;
         let mut daemon = Self {
             services,
             store: map(),
-            map: services::cmap::service::Service::new(),
+            map: services::cmap::service::CmapService::new(),
             servers: Vec::new(),
-            owners: BTreeMap::new(),
+            server_of: BTreeMap::new(),
             ring: VecDeque::new(),
             started: Instant::now(),
-            ended: false,
+            has_exited: false,
             log: Vec::new(),
         };
         daemon.describe_links();
         daemon.drain();
         for kind in [ConfigurationKind::Transitional, ConfigurationKind::Regular] {
-            daemon.input(Input::Configuration(alone(kind)));
+            daemon.input(Input::Configuration(single_node_ring(kind)));
         }
         let numbers = ConnNumbers::default();
         for service in SERVED {
@@ -91,7 +90,7 @@ impl Daemon {
         Now { mono: Mono(nanos), wall: Wall(0), utc_offset_s: 0 }
     }
 
-    /// Feeds one input and everything that follows from it.
+    /// Handles one input and everything that follows from it.
     fn input(&mut self, input: Input) {
         let now = self.now();
         self.services.handle(now, input);
@@ -120,24 +119,20 @@ impl Daemon {
                 }
             }
             Output::MapSet { key, value } => {
-                let value = match value {
-                    MapValue::U8(value) => Value::U8(value),
-                    MapValue::U32(value) => Value::U32(value),
-                    MapValue::Text(text) => Value::text(text),
-                };
-                if let Err(status) = self.store.set(&key, value) {
+                if let Err(status) = self.store.set(&key, value.into()) {
                     self.log.push(format!("{key}: {status:?}"));
                 }
             }
             Output::Step { step: SyncStep::Process, .. } => self.services.map_synchronized(now),
             Output::Persist { .. } => self.services.handle(now, Input::Persisted { written: true }),
-            Output::Reload { asker: Some(asker), .. } => {
-                self.services.handle(now, Input::Reloaded { asker, status: Status::Ok });
+            Output::Reload { asker: Some(requester), .. } => {
+                self.services.handle(now, Input::Reloaded { asker: requester, status: Status::Ok });
             }
-            Output::ReopenLogs { asker } => {
-                self.services.handle(now, Input::LogsReopened { asker, status: Status::Ok });
+            Output::ReopenLogs { asker: requester } => {
+                self.services
+                    .handle(now, Input::LogsReopened { asker: requester, status: Status::Ok });
             }
-            Output::Shutdown | Output::Killed { .. } => self.ended = true,
+            Output::Shutdown | Output::Killed { .. } => self.has_exited = true,
             Output::Log { text, .. } => self.log.push(text),
             Output::Quorum(_)
             | Output::Quorate(_)
@@ -151,14 +146,14 @@ impl Daemon {
     }
 
     fn server(&mut self, conn: Conn) -> Option<&mut Server> {
-        let index = *self.owners.get(&conn)?;
+        let index = *self.server_of.get(&conn)?;
         Some(&mut self.servers[index].1)
     }
 
     fn send(&mut self, conn: Conn, frame: &Frame) {
         let sent = self.server(conn).map(|server| server.send_frame(conn, frame));
-        if let Some(Err(why)) = sent {
-            self.log.push(format!("{conn:?}: {why:?}"));
+        if let Some(Err(error)) = sent {
+            self.log.push(format!("{conn:?}: {error:?}"));
         }
     }
 
@@ -166,7 +161,7 @@ impl Daemon {
         let service = self.servers[index].0;
         match event {
             Event::Accepted { conn, .. } => {
-                self.owners.insert(conn, index);
+                self.server_of.insert(conn, index);
                 if service == Service::CMAP {
                     self.map.accepted(conn);
                 } else {
@@ -183,7 +178,7 @@ impl Daemon {
             }
             Event::Request { conn, frame } => self.input(Input::Frame { conn, frame }),
             Event::Closed { conn, .. } => {
-                self.owners.remove(&conn);
+                self.server_of.remove(&conn);
                 self.map.closed(conn, &mut self.store);
                 self.input(Input::Closed(conn));
             }
@@ -191,11 +186,11 @@ impl Daemon {
         }
     }
 
-    /// One event, or what is due; at the latest when `look_again` has passed.
-    async fn turn(&mut self, look_again: Duration) {
+    /// Waits at most `max_wait` for one IPC event, and then handles the timers that are due.
+    async fn poll_once(&mut self, max_wait: Duration) {
         let due = self.services.poll_timeout().map(|at| Duration::from_nanos(at.0));
         let until_due = due.map(|at| at.saturating_sub(self.started.elapsed()));
-        let wait = until_due.map_or(look_again, |until| until.min(look_again));
+        let wait = until_due.map_or(max_wait, |until| until.min(max_wait));
         let servers = &mut self.servers;
         let next = std::future::poll_fn(|cx| {
             for (index, (_, server)) in servers.iter_mut().enumerate() {
@@ -216,14 +211,14 @@ impl Daemon {
     }
 }
 
-fn alone(kind: ConfigurationKind) -> Configuration {
+fn single_node_ring(kind: ConfigurationKind) -> Configuration {
     let me = BTreeSet::from([Node(1)]);
     let joined = if kind == ConfigurationKind::Regular { me.clone() } else { BTreeSet::new() };
     let ring = RingId { rep: Node(1), seq: 5 };
     Configuration { kind, ring, members: me, left: BTreeSet::new(), joined }
 }
 
-/// What the tools look for in the map.
+/// The cmap keys that the tools need.
 fn map() -> Store {
     let mut store = Store::new();
     let texts = [

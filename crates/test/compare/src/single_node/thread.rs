@@ -1,4 +1,4 @@
-//! The daemon on a thread of its own, in a network namespace of its own.
+//! Runs the node on its own thread, in its own network namespace.
 
 use std::ffi::OsStr;
 use std::io;
@@ -13,21 +13,21 @@ use nix::sched::{CloneFlags, unshare};
 
 use crate::single_node::Daemon;
 
-/// How soon a request to stop is seen.
-const LOOK_AGAIN: Duration = Duration::from_millis(50);
+/// The interval at which the thread checks for a stop request.
+const STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A running node; dropping it ends it.
-pub struct Solo {
+/// A running node. Dropping it stops the node.
+pub struct SingleNode {
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<Vec<String>>>,
     namespace: std::path::PathBuf,
 }
 
-impl Solo {
+impl SingleNode {
     /// Starts a node in a new network namespace.
     ///
     /// # Errors
-    /// Making the namespace needs root.
+    /// Creating the namespace requires root.
     pub fn start(votes: services::votequorum::Config) -> io::Result<Self> {
         let stop = Arc::new(AtomicBool::new(false));
         let (started, ready) = mpsc::channel();
@@ -37,7 +37,7 @@ impl Solo {
         Ok(Self { stop, thread: Some(thread), namespace })
     }
 
-    /// A command that will run beside the node and reach it.
+    /// A command that runs in the node's network namespace, and can therefore connect to it.
     pub fn command(&self, program: impl AsRef<OsStr>) -> Command {
         let mut command = Command::new("nsenter");
         let mut namespace = std::ffi::OsString::from("--net=");
@@ -46,25 +46,25 @@ impl Solo {
         command
     }
 
-    /// Whether the node has ended by itself.
-    pub fn has_ended(&self) -> bool {
+    /// Whether the node has shut down by itself.
+    pub fn has_exited(&self) -> bool {
         self.thread.as_ref().is_none_or(JoinHandle::is_finished)
     }
 
-    /// Ends the node; what it had to say comes back.
+    /// Stops the node, and returns its log.
     pub fn stop(mut self) -> Vec<String> {
-        self.end()
+        self.join()
     }
 
-    fn end(&mut self) -> Vec<String> {
+    fn join(&mut self) -> Vec<String> {
         self.stop.store(true, Ordering::Release);
         self.thread.take().and_then(|thread| thread.join().ok()).unwrap_or_default()
     }
 }
 
-impl Drop for Solo {
+impl Drop for SingleNode {
     fn drop(&mut self) {
-        self.end();
+        self.join();
     }
 }
 
@@ -78,25 +78,26 @@ fn serve(
         .and_then(|()| tokio::runtime::Builder::new_current_thread().enable_all().build());
     let runtime = match runtime {
         Ok(runtime) => runtime,
-        Err(why) => {
-            let why = io::Error::new(why.kind(), format!("a network namespace needs root: {why}"));
-            started.send(Err(why)).ok();
+        Err(error) => {
+            let error =
+                io::Error::new(error.kind(), format!("a network namespace needs root: {error}"));
+            started.send(Err(error)).ok();
             return Vec::new();
         }
     };
     runtime.block_on(async {
         let mut daemon = match Daemon::start(votes) {
             Ok(daemon) => daemon,
-            Err(why) => {
-                started.send(Err(why)).ok();
+            Err(error) => {
+                started.send(Err(error)).ok();
                 return Vec::new();
             }
         };
         let thread = nix::unistd::gettid();
         let process = std::process::id();
         started.send(Ok(format!("/proc/{process}/task/{thread}/ns/net").into())).ok();
-        while !stop.load(Ordering::Acquire) && !daemon.ended {
-            daemon.turn(LOOK_AGAIN).await;
+        while !stop.load(Ordering::Acquire) && !daemon.has_exited {
+            daemon.poll_once(STOP_POLL_INTERVAL).await;
         }
         daemon.log
     })

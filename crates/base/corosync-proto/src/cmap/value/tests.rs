@@ -44,12 +44,12 @@ fn numbers_need_their_exact_length_and_bytes_a_bound() {
     assert_eq!(Value::from_client(Type::U32, 4, &[1, 0, 0, 0, 9]), Some(Value::U32(1)));
     assert_eq!(Value::from_client(Type::U32, 3, &[1, 0, 0, 0]), None);
     assert_eq!(Value::from_client(Type::U32, 4, &[1, 0]), None);
-    let most = vec![7; MAX_LEN + 1];
+    let too_long = vec![7; MAX_VALUE_LEN + 1];
     assert_eq!(
-        Value::from_client(Type::Binary, MAX_LEN as u64, &most),
-        Some(Value::Binary(vec![7; MAX_LEN]))
+        Value::from_client(Type::Binary, MAX_VALUE_LEN as u64, &too_long),
+        Some(Value::Binary(vec![7; MAX_VALUE_LEN]))
     );
-    assert_eq!(Value::from_client(Type::Binary, MAX_LEN as u64 + 1, &most), None);
+    assert_eq!(Value::from_client(Type::Binary, MAX_VALUE_LEN as u64 + 1, &too_long), None);
 }
 
 #[test]

@@ -7,31 +7,29 @@ use sansio::cluster::Node;
 use sansio::wire::{Malformed, Reader, Writer};
 
 /// The longest reason that a ballot carries.
-const REASON_MAX: usize = 1024;
+const MAX_REASON_LEN: usize = 1024;
 
-/// What the members must share beside their nodes, links and key.
+/// The names of the settings that must match on all members, besides the nodes, links and key.
 pub const SETTINGS: [&str; 3] = ["addresses", "votes", "token timeouts"];
 
-/// Identifies a reload: the ring's sequence, and the number of the request in that ring.
+/// Identifies a reload by the ring's sequence number and the number of the request in that ring.
 pub type Round = (u64, u32);
 
 /// One member's message about a reload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ballot {
-    /// The reload.
     pub round: Round,
-    /// The member's answer.
     pub answer: Answer,
 }
 
-/// What a member has found in its files.
+/// The result of a member's validation of its files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// It can apply them.
+    /// The member can apply its files.
     Ready(Proposal),
-    /// It cannot, for this reason.
+    /// The member cannot apply its files, for this reason.
     Refused(String),
-    /// It has waited long enough for the other answers.
+    /// The member's timeout for the other answers has expired.
     TimedOut,
 }
 
@@ -53,6 +51,7 @@ pub struct Proposal {
     /// For each of [`SETTINGS`], whether it changes, and a fingerprint of its new values.
     pub settings: [(bool, u64); SETTINGS.len()],
     /// Whether the reload was requested on this member.
+    #[deprecated = "later:has_asked=is_requester"]
     pub has_asked: bool,
 }
 
@@ -61,11 +60,12 @@ pub struct Proposal {
 pub enum Objection {
     /// A member cannot apply its files.
     Refused(Node, String),
-    /// These members have other values than the first node for the settings with this name.
+    /// The listed members differ from the first node in the settings with this name.
     OtherSettings(&'static str, Node, Vec<Node>),
-    /// These members have another key, cipher or hash than the first node.
+    /// The listed members differ from the first node in the key, cipher or hash.
     OtherProtection(Node, Vec<Node>),
-    /// These members have not answered.
+    /// These members did not answer in time.
+    #[deprecated = "later:Silent=NoAnswer"]
     Silent(Vec<Node>),
     /// A new ring has formed during the vote.
     NewMembership,
@@ -81,12 +81,13 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// No member changes anything.
+    /// The outcome in which no member applies its files.
     pub fn cancelled(objection: Objection) -> Self {
         Self { is_applied: false, objection: Some(objection) }
     }
 
-    /// Decides, once every member has answered.
+    /// Returns the outcome, or `None` until every member has answered.
+    #[deprecated = "later:of=decide"]
     pub fn of(members: &BTreeSet<Node>, answers: &BTreeMap<Node, Answer>) -> Option<Self> {
         let proposals = || {
             answers.iter().filter_map(|(node, answer)| match answer {
@@ -94,22 +95,24 @@ impl Outcome {
                 _ => None,
             })
         };
-        // A node that the change removes has no say, because it may never get the new file. But
-        // a majority that keeps running could stay quorate, and the requester's file is wanted.
+        // The answer of a node that the change removes is ignored, because that node may never get
+        // the new file. There are two exceptions: a removed majority could keep running and stay
+        // quorate, and the requester's file is the one that the administrator means to apply.
         let is_dropped = |node: &Node| {
             let mut changes = proposals().filter(|(_, it)| it.changes_topology).peekable();
             changes.peek().is_some() && changes.all(|(_, it)| !it.nodes.contains(node))
         };
         let drops_majority = members.iter().filter(|it| is_dropped(it)).count() * 2 > members.len();
-        let has_asked = |node: &Node| proposals().any(|(other, it)| other == *node && it.has_asked);
-        let is_removed = |node: &Node| is_dropped(node) && !drops_majority && !has_asked(node);
+        let is_requester =
+            |node: &Node| proposals().any(|(other, it)| other == *node && it.has_asked);
+        let is_removed = |node: &Node| is_dropped(node) && !drops_majority && !is_requester(node);
         if !members.iter().all(|node| answers.contains_key(node)) {
             return None;
         }
         let counted = || proposals().filter(|(node, _)| !is_removed(node));
         let refusal = answers.iter().find_map(|(node, answer)| match answer {
-            Answer::Refused(why) if !is_removed(node) => {
-                Some(Objection::Refused(*node, why.clone()))
+            Answer::Refused(reason) if !is_removed(node) => {
+                Some(Objection::Refused(*node, reason.clone()))
             }
             _ => None,
         });
@@ -119,8 +122,9 @@ impl Outcome {
         }
         let differing = |changes: &dyn Fn(&Proposal) -> bool,
                          same: &dyn Fn(&Proposal, &Proposal) -> bool| {
-            let (first, model) = counted().find(|(_, it)| changes(it))?;
-            let others = counted().filter(|(_, it)| !same(model, it)).map(|(node, _)| node);
+            let (first, first_proposal) = counted().find(|(_, it)| changes(it))?;
+            let others =
+                counted().filter(|(_, it)| !same(first_proposal, it)).map(|(node, _)| node);
             Some((first, Vec::from_iter(others))).filter(|(_, others)| !others.is_empty())
         };
         let protection =
@@ -145,7 +149,7 @@ impl fmt::Display for Objection {
             Vec::from_iter(nodes.iter().map(|node| format!("node {}", node.0))).join(", ")
         };
         match self {
-            Self::Refused(node, why) => write!(f, "node {} refuses its files: {why}", node.0),
+            Self::Refused(node, reason) => write!(f, "node {} refuses its files: {reason}", node.0),
             Self::OtherSettings(name, first, others) => write!(
                 f,
                 "the {name} in corosync.conf on {} differ from those on node {}. Copy the \
@@ -171,7 +175,7 @@ impl fmt::Display for Objection {
 }
 
 impl Ballot {
-    /// The payload of the cfg service's message.
+    /// Encodes the payload of the cfg service's ring message.
     pub fn encode(&self) -> Vec<u8> {
         let mut w = Writer::new();
         w.u64(self.round.0).u32(self.round.1);
@@ -186,17 +190,19 @@ impl Ballot {
                 }
                 w.u8(it.has_asked.into());
             }
-            Answer::Refused(why) => {
-                let fits = |(at, letter): &(usize, char)| at + letter.len_utf8() <= REASON_MAX;
-                w.u8(1)
-                    .text(&String::from_iter(why.char_indices().take_while(fits).map(|it| it.1)));
+            Answer::Refused(reason) => {
+                let fits =
+                    |(at, character): &(usize, char)| at + character.len_utf8() <= MAX_REASON_LEN;
+                w.u8(1).text(&String::from_iter(
+                    reason.char_indices().take_while(fits).map(|it| it.1),
+                ));
             }
             Answer::TimedOut => _ = w.u8(2),
         }
         w.finish()
     }
 
-    /// Reads a payload. Later versions may append fields.
+    /// Decodes a payload. Later versions may append fields.
     ///
     /// # Errors
     /// The payload is truncated, or has an unknown answer.
@@ -216,7 +222,7 @@ impl Ballot {
                 settings: [setting(&mut r)?, setting(&mut r)?, setting(&mut r)?],
                 has_asked: r.u8("a flag")? != 0,
             }),
-            1 => Answer::Refused(r.text(REASON_MAX, "a reason")?.to_owned()),
+            1 => Answer::Refused(r.text(MAX_REASON_LEN, "a reason")?.to_owned()),
             2 => Answer::TimedOut,
             _ => return Err(r.refuse("a known answer")),
         };
@@ -257,17 +263,17 @@ mod tests {
     #[test]
     fn a_refusal_cancels_only_a_change_of_the_cluster() {
         let refused = || Answer::Refused("no key".into());
-        let said = "node 2 refuses its files: no key".to_owned();
-        assert_eq!(outcome(ready(&[1, 2], new_key), refused()), (false, said.clone()));
-        assert_eq!(outcome(ready(&[1, 2], |_| ()), refused()), (true, said));
+        let message = "node 2 refuses its files: no key".to_owned();
+        assert_eq!(outcome(ready(&[1, 2], new_key), refused()), (false, message.clone()));
+        assert_eq!(outcome(ready(&[1, 2], |_| ()), refused()), (true, message));
     }
 
     #[test]
     fn a_member_with_the_old_key_or_list_is_named() {
         for (edit, nodes) in [(new_key as fn(&mut Proposal), &[1, 2][..]), (new_list, &[1, 2, 3])] {
             assert_eq!(outcome(ready(nodes, edit), ready(nodes, edit)), (true, String::new()));
-            let (is_applied, said) = outcome(ready(nodes, edit), ready(&[1, 2], |_| ()));
-            assert!(!is_applied && said.contains("on node 2 differ"), "{said}");
+            let (is_applied, message) = outcome(ready(nodes, edit), ready(&[1, 2], |_| ()));
+            assert!(!is_applied && message.contains("on node 2 differ"), "{message}");
         }
     }
 
@@ -292,8 +298,11 @@ mod tests {
     fn a_setting_is_compared_only_if_it_changes() {
         let other = |edit| outcome(ready(&[1, 2], edit), ready(&[1, 2], |_| ()));
         assert_eq!(other(|it| it.settings[1] = (false, 5)), (true, String::new()));
-        let (is_applied, said) = other(|it| it.settings[1] = (true, 5));
-        assert!(!is_applied && said.starts_with("the votes in corosync.conf on node 2"), "{said}");
+        let (is_applied, message) = other(|it| it.settings[1] = (true, 5));
+        assert!(
+            !is_applied && message.starts_with("the votes in corosync.conf on node 2"),
+            "{message}"
+        );
     }
 
     #[test]

@@ -1,154 +1,159 @@
-//! Ending by vote: who tracks shutdowns is asked, and one no is enough.
+//! A shutdown request, which any tracking client can veto.
 //!
 //! ```text
-//!  try_shutdown ──nobody else tracks, or immediate──▶ confirmed
-//!       │ ask                                            ▲
-//!       ▼            all yes, or regardless              │
-//!     voting ────────────────────────────────────────────┘
-//!       └────────── a no when all have answered, time over ──▶ Busy
+//!  try_shutdown ── no other client tracks, or IMMEDIATE ──▶ confirmed
+//!       │                                                       ▲
+//!       ▼                all agree, or REGARDLESS               │
+//!     voting ───────────────────────────────────────────────────┘
+//!       └──── all have replied and one vetoes, or timeout ──▶ CS_ERR_BUSY
 //! ```
 
 use std::time::Duration;
 
-use corosync_proto::{Layout, Status, event, response};
+use corosync_proto::cfg::{Ack, ShutdownMode, TestShutdown};
+use corosync_proto::{Output, Status};
 use sansio::Now;
 use sansio::edge::Conn;
 
-use crate::cfg::message::Message;
-use crate::cfg::requests::TRYSHUTDOWN_ANSWER;
-use crate::cfg::{Cfg, Timer};
+use super::{Cfg, Message, Timer};
 
-const TESTSHUTDOWN: i32 = 10;
-const REGARDLESS: u32 = 1;
-const IMMEDIATE: u32 = 2;
-
-/// What a client has answered.
+/// A client's vote on the pending shutdown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Answer {
+enum Vote {
     #[default]
-    None,
-    Yes,
-    No,
+    Pending,
+    Agree,
+    Veto,
 }
 
-/// One connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Client {
-    pub(crate) tracking: bool,
-    pub(crate) answer: Answer,
+pub(super) struct Client {
+    /// Whether the client is consulted before a shutdown.
+    is_tracking: bool,
+    vote: Vote,
 }
 
-/// A shutdown that is being voted on.
+/// A shutdown request that waits for the clients' votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Vote {
-    asker: Conn,
-    flags: u32,
+pub(super) struct PendingShutdown {
+    requester: Conn,
+    mode: ShutdownMode,
 }
 
 impl Cfg {
-    /// None: answered when all have voted.
-    pub(crate) fn try_shutdown(&mut self, now: Now, conn: Conn, flags: u32) -> Option<Status> {
-        if flags == IMMEDIATE {
-            self.say(&Message::Shutdown);
-            return Some(Status::Ok);
-        }
-        if self.vote.is_some() {
-            return Some(Status::Exist);
-        }
-        if self.voters(conn).next().is_none() {
-            self.say(&Message::Shutdown);
-            return Some(Status::Ok);
-        }
-        self.vote = Some(Vote { asker: conn, flags });
-        for client in self.clients.values_mut() {
-            client.answer = Answer::None;
-        }
-        let timeout = Duration::from_millis(self.shutdown_timeout_ms.into());
-        self.timers.arm(Timer::Shutdown, now.mono + timeout);
-        self.ask(Status::Ok, flags, |voter| voter != conn);
-        None
-    }
-
-    fn voters(&self, asker: Conn) -> impl Iterator<Item = &Client> {
-        let others = self.clients.iter().filter(move |(conn, _)| **conn != asker);
-        others.map(|(_, client)| client).filter(|client| client.tracking)
-    }
-
-    fn ask(&mut self, status: Status, flags: u32, whom: impl Fn(Conn) -> bool) {
-        let body = Layout::response(32).u32(24, flags).finish();
-        let trackers = self.clients.iter().filter(|(_, client)| client.tracking);
-        for conn in trackers.map(|(conn, _)| *conn).filter(|conn| whom(*conn)) {
-            self.out.push_back(event(conn, TESTSHUTDOWN, status, body.clone()));
-        }
-    }
-
-    pub(crate) fn vote(&mut self, conn: Conn, yes: bool) -> Status {
-        if self.vote.is_none() {
-            return Status::Access;
-        }
-        if let Some(client) = self.clients.get_mut(&conn) {
-            client.answer = if yes { Answer::Yes } else { Answer::No };
-        }
-        self.count(false);
-        Status::Ok
-    }
-
-    /// Ends the vote when all have answered, or when the time is over.
-    fn count(&mut self, time_over: bool) {
-        let Some(Vote { asker, flags }) = self.vote else { return };
-        let waiting = self.voters(asker).any(|client| client.answer == Answer::None);
-        if waiting && !time_over {
-            return;
-        }
-        let all_yes = !waiting && self.voters(asker).all(|client| client.answer == Answer::Yes);
-        let confirmed = all_yes || flags == REGARDLESS;
-        self.vote = None;
-        self.timers.disarm(Timer::Shutdown);
-        let status = if confirmed { Status::Ok } else { Status::Busy };
-        self.out.push_back(response(asker, TRYSHUTDOWN_ANSWER, status, Vec::new()));
-        if confirmed {
-            self.say(&Message::Shutdown);
-        }
-    }
-
-    pub(crate) fn shutdown_timed_out(&mut self) {
-        let Some(Vote { flags, .. }) = self.vote else { return };
-        self.count(true);
-        self.ask(Status::Timeout, flags, |_| true);
-    }
-
-    /// Who begins to track while a vote is under way is asked as well.
-    pub(crate) fn track(&mut self, conn: Conn) {
-        let Some(client) = self.clients.get_mut(&conn).filter(|client| !client.tracking) else {
-            return;
-        };
-        *client = Client { tracking: true, answer: Answer::None };
-        if let Some(Vote { flags, .. }) = self.vote {
-            self.ask(Status::Ok, flags, |voter| voter == conn);
-        }
-    }
-
-    /// Who stops tracking has no objection.
-    pub(crate) fn untrack(&mut self, conn: Conn) {
-        if let Some(client) = self.clients.get_mut(&conn) {
-            client.tracking = false;
-        }
-        self.count(false);
-    }
-
-    /// A client has connected.
     pub fn accepted(&mut self, conn: Conn) {
         self.clients.insert(conn, Client::default());
     }
 
-    /// A client has gone; with the asker goes its vote.
+    /// A pending shutdown is cancelled if its requester disconnects. Any other client that
+    /// disconnects loses its vote.
     pub fn closed(&mut self, conn: Conn) {
         self.clients.remove(&conn);
         self.reloading.remove(&conn);
-        if self.vote.is_some_and(|vote| vote.asker == conn) {
-            self.vote = None;
+        if self.shutdown.is_some_and(|shutdown| shutdown.requester == conn) {
+            self.shutdown = None;
             self.timers.disarm(Timer::Shutdown);
         }
-        self.count(false);
+        self.count_votes(false);
+    }
+
+    /// Returns `None` if the reply is deferred until the clients have voted.
+    pub(super) fn try_shutdown(
+        &mut self,
+        now: Now,
+        conn: Conn,
+        mode: ShutdownMode,
+    ) -> Option<Status> {
+        if mode == ShutdownMode::IMMEDIATE {
+            self.send(&Message::Shutdown);
+            return Some(Status::Ok);
+        }
+        if self.shutdown.is_some() {
+            return Some(Status::Exist);
+        }
+        if self.voters(conn).next().is_none() {
+            self.send(&Message::Shutdown);
+            return Some(Status::Ok);
+        }
+        self.shutdown = Some(PendingShutdown { requester: conn, mode });
+        for client in self.clients.values_mut() {
+            client.vote = Vote::Pending;
+        }
+        let timeout = Duration::from_millis(self.shutdown_timeout_ms.into());
+        self.timers.arm(Timer::Shutdown, now.mono + timeout);
+        self.notify_trackers(Status::Ok, mode, |voter| voter != conn);
+        None
+    }
+
+    pub(super) fn record_vote(&mut self, conn: Conn, agrees: bool) -> Status {
+        if self.shutdown.is_none() {
+            return Status::Access;
+        }
+        if let Some(client) = self.clients.get_mut(&conn) {
+            client.vote = if agrees { Vote::Agree } else { Vote::Veto };
+        }
+        self.count_votes(false);
+        Status::Ok
+    }
+
+    pub(super) fn on_shutdown_timeout(&mut self) {
+        let Some(PendingShutdown { mode, .. }) = self.shutdown else { return };
+        self.count_votes(true);
+        self.notify_trackers(Status::Timeout, mode, |_| true);
+    }
+
+    /// A client that starts tracking during a vote gets a vote too.
+    pub(super) fn track_start(&mut self, conn: Conn) {
+        let Some(client) = self.clients.get_mut(&conn).filter(|client| !client.is_tracking) else {
+            return;
+        };
+        *client = Client { is_tracking: true, vote: Vote::Pending };
+        if let Some(PendingShutdown { mode, .. }) = self.shutdown {
+            self.notify_trackers(Status::Ok, mode, |voter| voter == conn);
+        }
+    }
+
+    /// A client that stops tracking loses its vote, which may complete the count.
+    pub(super) fn track_stop(&mut self, conn: Conn) {
+        if let Some(client) = self.clients.get_mut(&conn) {
+            client.is_tracking = false;
+        }
+        self.count_votes(false);
+    }
+
+    /// Completes the request once all clients have voted, or at the timeout. A missing vote then
+    /// counts as a veto.
+    fn count_votes(&mut self, has_timed_out: bool) {
+        let Some(PendingShutdown { requester, mode }) = self.shutdown else { return };
+        debug_assert!(self.clients.contains_key(&requester), "a vote ends with its requester");
+        if !has_timed_out && self.voters(requester).any(|client| client.vote == Vote::Pending) {
+            return;
+        }
+        let all_agree = self.voters(requester).all(|client| client.vote == Vote::Agree);
+        let is_confirmed = all_agree || mode == ShutdownMode::REGARDLESS;
+        self.shutdown = None;
+        self.timers.disarm(Timer::Shutdown);
+        let frame = Ack::TryShutdown.encode(if is_confirmed { Status::Ok } else { Status::Busy });
+        self.out.push_back(Output::Frame { conn: requester, frame });
+        if is_confirmed {
+            self.send(&Message::Shutdown);
+        }
+    }
+
+    fn voters(&self, requester: Conn) -> impl Iterator<Item = &Client> {
+        let others = self.clients.iter().filter(move |(conn, _)| **conn != requester);
+        others.map(|(_, client)| client).filter(|client| client.is_tracking)
+    }
+
+    fn notify_trackers(
+        &mut self,
+        status: Status,
+        mode: ShutdownMode,
+        is_recipient: impl Fn(Conn) -> bool,
+    ) {
+        let trackers = self.clients.iter().filter(|(_, client)| client.is_tracking);
+        for conn in trackers.map(|(conn, _)| *conn).filter(|conn| is_recipient(*conn)) {
+            self.out.push_back(Output::Frame { conn, frame: TestShutdown(mode).encode(status) });
+        }
     }
 }

@@ -23,20 +23,20 @@ fn with_clients(trackers: &[u64]) -> Cfg {
         cfg.accepted(Conn(conn));
     }
     for conn in trackers {
-        ask(&mut cfg, *conn, TRACKSTART, 0);
+        request(&mut cfg, *conn, TRACKSTART, 0);
     }
     drain(&mut cfg);
     cfg
 }
 
-fn ask(cfg: &mut Cfg, conn: u64, id: i32, value: u32) -> Vec<String> {
+fn request(cfg: &mut Cfg, conn: u64, id: i32, value: u32) -> Vec<String> {
     let body = [value.to_le_bytes(), [0; 4]].concat();
     let frame = Frame { channel: Channel::Request, id, error: 0, body };
     cfg.request(at(0), Conn(conn), &frame);
     drain(cfg)
 }
 
-/// Who is told what, and what is said to the ring, in short.
+/// Summarizes the outputs: events, replies and ring messages.
 fn drain(cfg: &mut Cfg) -> Vec<String> {
     let show = |output| match output {
         Output::Frame { conn, frame } if frame.channel == Channel::Event => {
@@ -44,6 +44,7 @@ fn drain(cfg: &mut Cfg) -> Vec<String> {
         }
         Output::Frame { conn, frame } => format!("{} <- {} {}", conn.0, frame.id, frame.error),
         Output::Mcast { bytes, .. } => format!("{:?}", Message::decode(&bytes).expect("ours")),
+        Output::Reload { asker: requester, .. } => format!("requester: {requester:?}"),
         other => format!("{other:?}"),
     };
     std::iter::from_fn(|| cfg.poll_output()).map(show).collect()
@@ -52,46 +53,46 @@ fn drain(cfg: &mut Cfg) -> Vec<String> {
 #[test]
 fn nobody_is_asked_where_nobody_tracks() {
     let mut cfg = with_clients(&[]);
-    assert_eq!(ask(&mut cfg, 1, TRYSHUTDOWN, 0), ["Shutdown", "1 <- 9 1"]);
+    assert_eq!(request(&mut cfg, 1, TRYSHUTDOWN, 0), ["Shutdown", "1 <- 9 1"]);
     let mut cfg = with_clients(&[1]);
-    assert_eq!(ask(&mut cfg, 1, TRYSHUTDOWN, 0), ["Shutdown", "1 <- 9 1"], "its own tracking");
+    assert_eq!(request(&mut cfg, 1, TRYSHUTDOWN, 0), ["Shutdown", "1 <- 9 1"], "its own tracking");
 }
 
 #[test]
 fn immediate_asks_nobody() {
     let mut cfg = with_clients(&[2, 3]);
-    assert_eq!(ask(&mut cfg, 1, TRYSHUTDOWN, 2), ["Shutdown", "1 <- 9 1"]);
+    assert_eq!(request(&mut cfg, 1, TRYSHUTDOWN, 2), ["Shutdown", "1 <- 9 1"]);
 }
 
 #[test]
 fn one_no_is_a_veto_once_all_have_answered() {
     let mut cfg = with_clients(&[2, 3]);
-    assert_eq!(ask(&mut cfg, 1, TRYSHUTDOWN, 0), ["ask 2 1", "ask 3 1"]);
-    assert_eq!(ask(&mut cfg, 4, TRYSHUTDOWN, 0), ["4 <- 9 14"], "one vote at a time");
-    assert_eq!(ask(&mut cfg, 2, REPLY, 0), ["2 <- 13 1"]);
-    assert_eq!(ask(&mut cfg, 3, REPLY, 1), ["1 <- 9 10", "3 <- 13 1"]);
+    assert_eq!(request(&mut cfg, 1, TRYSHUTDOWN, 0), ["ask 2 1", "ask 3 1"]);
+    assert_eq!(request(&mut cfg, 4, TRYSHUTDOWN, 0), ["4 <- 9 14"], "one vote at a time");
+    assert_eq!(request(&mut cfg, 2, REPLY, 0), ["2 <- 13 1"]);
+    assert_eq!(request(&mut cfg, 3, REPLY, 1), ["1 <- 9 10", "3 <- 13 1"]);
     assert_eq!(cfg.poll_timeout(), None);
-    assert_eq!(ask(&mut cfg, 3, REPLY, 1), ["3 <- 13 11"], "there is no vote");
+    assert_eq!(request(&mut cfg, 3, REPLY, 1), ["3 <- 13 11"], "there is no vote");
 }
 
 #[test]
 fn all_yes_or_regardless_ends_the_node() {
     let mut cfg = with_clients(&[2]);
-    ask(&mut cfg, 1, TRYSHUTDOWN, 0);
-    assert_eq!(ask(&mut cfg, 2, REPLY, 1), ["1 <- 9 1", "Shutdown", "2 <- 13 1"]);
+    request(&mut cfg, 1, TRYSHUTDOWN, 0);
+    assert_eq!(request(&mut cfg, 2, REPLY, 1), ["1 <- 9 1", "Shutdown", "2 <- 13 1"]);
     let mut cfg = with_clients(&[2]);
-    ask(&mut cfg, 1, TRYSHUTDOWN, 1);
-    assert_eq!(ask(&mut cfg, 2, REPLY, 0), ["1 <- 9 1", "Shutdown", "2 <- 13 1"]);
+    request(&mut cfg, 1, TRYSHUTDOWN, 1);
+    assert_eq!(request(&mut cfg, 2, REPLY, 0), ["1 <- 9 1", "Shutdown", "2 <- 13 1"]);
 }
 
 #[test]
 fn silence_is_a_no_and_leaving_is_a_yes() {
     let mut cfg = with_clients(&[2, 3]);
-    ask(&mut cfg, 1, TRYSHUTDOWN, 0);
+    request(&mut cfg, 1, TRYSHUTDOWN, 0);
     assert_eq!(cfg.poll_timeout(), Some(at(5000).mono));
     cfg.handle_timeout(at(5000));
     assert_eq!(drain(&mut cfg), ["1 <- 9 10", "ask 2 5", "ask 3 5"]);
-    ask(&mut cfg, 1, TRYSHUTDOWN, 0);
+    request(&mut cfg, 1, TRYSHUTDOWN, 0);
     cfg.closed(Conn(3));
     assert_eq!(drain(&mut cfg), Vec::<String>::new());
     cfg.closed(Conn(2));
@@ -101,34 +102,34 @@ fn silence_is_a_no_and_leaving_is_a_yes() {
 #[test]
 fn a_vote_ends_with_its_asker() {
     let mut cfg = with_clients(&[2]);
-    ask(&mut cfg, 1, TRYSHUTDOWN, 0);
+    request(&mut cfg, 1, TRYSHUTDOWN, 0);
     cfg.closed(Conn(1));
     assert_eq!((drain(&mut cfg), cfg.poll_timeout()), (vec![], None));
-    assert_eq!(ask(&mut cfg, 2, REPLY, 1), ["2 <- 13 11"]);
+    assert_eq!(request(&mut cfg, 2, REPLY, 1), ["2 <- 13 11"]);
 }
 
 #[test]
 fn who_comes_during_a_vote_is_asked_too() {
     let mut cfg = with_clients(&[2]);
-    ask(&mut cfg, 1, TRYSHUTDOWN, 0);
-    assert_eq!(ask(&mut cfg, 3, TRACKSTART, 0), ["ask 3 1", "3 <- 2 1"]);
-    assert_eq!(ask(&mut cfg, 2, REPLY, 1), ["2 <- 13 1"]);
-    assert_eq!(ask(&mut cfg, 3, REPLY, 1), ["1 <- 9 1", "Shutdown", "3 <- 13 1"]);
+    request(&mut cfg, 1, TRYSHUTDOWN, 0);
+    assert_eq!(request(&mut cfg, 3, TRACKSTART, 0), ["ask 3 1", "3 <- 2 1"]);
+    assert_eq!(request(&mut cfg, 2, REPLY, 1), ["2 <- 13 1"]);
+    assert_eq!(request(&mut cfg, 3, REPLY, 1), ["1 <- 9 1", "Shutdown", "3 <- 13 1"]);
 }
 
 #[test]
 fn only_the_asker_of_this_node_hears_of_its_reload() {
     let mut cfg = with_clients(&[]);
-    assert_eq!(ask(&mut cfg, 1, RELOAD, 0), ["Reload { asker: Conn(1) }"]);
-    let message = Message::Reload { asker: Conn(1) };
+    assert_eq!(request(&mut cfg, 1, RELOAD, 0), ["Reload { requester: Conn(1) }"]);
+    let message = Message::Reload { requester: Conn(1) };
     cfg.deliver(Node(2), &message.encode(Node(2)));
-    assert!(drain(&mut cfg)[1].contains("asker: None"));
+    assert!(drain(&mut cfg)[1].contains("requester: None"));
     cfg.deliver(ME, &message.encode(ME));
-    assert!(drain(&mut cfg)[1].contains("asker: Some(Conn(1))"));
-    cfg.reloaded(Conn(1), Status::Ok);
+    assert!(drain(&mut cfg)[1].contains("requester: Some(Conn(1))"));
+    cfg.on_reloaded(Conn(1), Status::Ok);
     assert_eq!(drain(&mut cfg), ["1 <- 14 1"]);
     cfg.deliver(ME, &message.encode(ME));
-    assert!(drain(&mut cfg)[1].contains("asker: None"), "it has been answered");
+    assert!(drain(&mut cfg)[1].contains("requester: None"), "it has been answered");
 }
 
 #[test]

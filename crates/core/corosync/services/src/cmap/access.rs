@@ -1,4 +1,4 @@
-//! Who may connect, and what clients may not change.
+//! Which users may connect, and which keys are read-only for clients.
 
 use sansio::edge::Credentials;
 
@@ -44,7 +44,7 @@ const READ_ONLY_VOTEQUORUM: [&str; 7] = [
     "quorum.wait_for_all",
 ];
 
-/// Marks what no client may change from the daemon's start on [CMAP-5].
+/// [CMAP-5] Marks the keys that are read-only from the daemon's start.
 pub fn protect(store: &mut Store) -> Result<(), Status> {
     for prefix in READ_ONLY_PREFIXES {
         store.set_read_only(prefix, true, true)?;
@@ -52,13 +52,13 @@ pub fn protect(store: &mut Store) -> Result<(), Status> {
     protect_keys(store, &READ_ONLY_KEYS)
 }
 
-/// Marks what no client may change once votequorum runs [CMAP-5].
+/// [CMAP-5] Marks the additional keys that are read-only if votequorum runs.
 pub fn protect_votequorum(store: &mut Store) -> Result<(), Status> {
     protect_keys(store, &READ_ONLY_VOTEQUORUM)
 }
 
-/// Whether this peer may use Corosync's services [CMAP-7]: root and root's
-/// group always; others when the map says so, looked up at each accept.
+/// [CMAP-7] Whether a client may use Corosync's services. Root and root's group always may. Other
+/// users need a `uidgid` key at the time of the connection.
 pub fn may_connect(store: &Store, peer: Credentials) -> bool {
     let granted = |key: String| store.value(&key).and_then(crate::cmap::Value::as_u8) == Some(1);
     peer.uid == 0

@@ -1,26 +1,23 @@
-//! The configuration map.
+//! The configuration map (cmap).
 //!
-//! Everything that Corosync knows about itself is a key with a typed value:
-//! what the administrator wrote, what the daemon computed from it, and what
-//! tools set to ask for something. [`Store`] holds them and says who is told of
-//! a change; [`service::Service`] answers the clients of `libcmap`; [`sync`]
-//! compares the configuration's version with the other nodes'.
+//! Corosync's configuration, the state that it computes, and the commands of some tools are all
+//! keys with typed values. [`Store`] holds the keys and their trackers. [`service::CmapService`]
+//! serves libcmap's clients. [`sync`] compares the configuration's version with that of the other
+//! nodes.
 //!
-//! `docs/spec/cmap.md` numbers the requirements that the code cites.
-//!
-//! Invariants: keys are iterated in the order of their bytes; a value never
-//! exceeds [`value::MAX_LEN`]; nothing that a client sends can make the service
-//! panic or hold more than its bounds.
+//! No request can make the service panic or exceed its limits. `docs/spec/cmap.md` has the
+//! requirements.
 
 pub mod access;
 pub mod name;
 pub mod service;
 pub mod stats;
-mod status;
 mod store;
 pub mod sync;
-pub use corosync_proto::cmap::value;
 
-pub use status::Status;
-pub use store::{Event, Notice, PREFIX, Store, Tracker, WANTED_ALL, Wanted};
-pub use value::{Type, Value};
+pub use corosync_proto::Status;
+pub use corosync_proto::cmap::{Event, TrackFlags, Type, Value};
+pub use store::{Notice, Store, Tracker};
+
+// COMPAT: services::cmap::PREFIX => services::cmap::TrackFlags::PREFIX.bits()
+pub const PREFIX: i32 = TrackFlags::PREFIX.bits();

@@ -1,17 +1,17 @@
-//! What a key may be called.
+//! The rules for key names.
 
-/// Shortest name of a key, in bytes.
+/// The shortest name, in bytes.
 pub const MIN_LEN: usize = 3;
-/// Longest name of a key, in bytes.
-pub const MAX_LEN: usize = 255;
+/// The longest name, in bytes.
+pub const MAX_LEN: usize = corosync_proto::cmap::MAX_KEY_LEN;
 
 /// Whether a key may have this name [CMAP-1].
 pub fn is_valid(name: &str) -> bool {
     (MIN_LEN..=MAX_LEN).contains(&name.len()) && name.bytes().all(is_valid_byte)
 }
 
-/// The name with every byte that is not allowed replaced by an underscore.
-pub fn made_valid(name: &str) -> String {
+/// Replaces each invalid byte with an underscore.
+pub fn sanitize(name: &str) -> String {
     name.bytes().map(|b| if is_valid_byte(b) { char::from(b) } else { '_' }).collect()
 }
 
@@ -31,6 +31,6 @@ mod tests {
         for name in ["", "ab", "a b", "a=b", "a+bc", "dünn", &"x".repeat(256)] {
             assert!(!is_valid(name), "{name}");
         }
-        assert_eq!(made_valid("a b=c/d"), "a_b_c/d");
+        assert_eq!(sanitize("a b=c/d"), "a_b_c/d");
     }
 }

@@ -1,103 +1,97 @@
-//! The service `cmap`: what `libcmap` asks, and what it is told.
+//! Handles the requests of libcmap's clients, and notifies their trackers.
 
 use std::collections::BTreeMap;
 
+use corosync_proto::cmap::{
+    self as ipc, Entry, GetReply, HandleReply, Map, Notification, RawValue, Request, RequestId,
+};
 use sansio::edge::{Channel, Conn, Frame};
 
 use crate::cmap::stats::{self, Clear, Stats};
-use crate::cmap::{Event, Notice, Status, Store, Tracker, Type, Value, store};
+use crate::cmap::{Event, Notice, Status, Store, TrackFlags, Tracker, Value};
 
-pub mod wire;
+// COMPAT: services::cmap::service::Service => services::cmap::service::CmapService
+pub use CmapService as Service;
 
-use self::wire::{Request, id};
-
-/// The service's name on libqb IPC.
-pub const NAME: &str = "cmap";
-/// Most iterations and trackings that one connection may have open, each.
+/// [CMAP-9] The limit for the open iterators of one connection, and likewise for its trackers.
 pub const MAX_OPEN: usize = 4096;
-/// Most bytes that a client may ask room for in one answer.
-const MAX_ROOM: u64 = 1024 * 1024 - 256;
+/// The largest buffer that a get request may declare, so that the reply fits in 1 MiB.
+const MAX_CAPACITY: usize = 1024 * 1024 - 256;
 
-const MAP_ICMAP: i32 = 0;
-const MAP_STATS: i32 = 1;
-
-/// What the service wants done.
+/// An action that the service requests from the daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Send this.
-    Send {
-        /// To this client.
-        conn: Conn,
-        /// The response or event.
-        frame: Frame,
-    },
-    /// Tell the part of the daemon whose tracker this is.
+    /// Send a reply or an event to a client.
+    Send { conn: Conn, frame: Frame },
+    /// A key has changed that the daemon itself tracks.
+    #[deprecated = "later:Tell=Notify"]
     Tell(Notice),
-    /// Clear statistics.
+    /// Reset these statistics.
     Clear(Clear),
     /// Log that a request was refused because of [`MAX_OPEN`].
     TooManyOpen,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Map {
-    #[default]
-    Icmap,
-    Stats,
+/// The state of all cmap clients. The daemon owns the maps, and lends them for each request.
+#[derive(Clone, Debug, Default)]
+pub struct CmapService {
+    clients: BTreeMap<Conn, Client>,
+    /// The connection and the instance number of each tracker in the store that a client owns.
+    owners: BTreeMap<Tracker, (Conn, u64)>,
+}
+
+#[derive(Clone, Debug)]
+struct Client {
+    map: Map,
+    last_handle: u64,
+    iterations: BTreeMap<u64, Iteration>,
+    subscriptions: BTreeMap<u64, Subscription>,
 }
 
 #[derive(Clone, Debug)]
 struct Iteration {
     prefix: String,
-    /// The key returned last.
-    at: Option<String>,
+    last_key: Option<String>,
 }
 
+/// A client's tracker. `instance` is the client's own number for it, which each event returns.
 #[derive(Clone, Debug)]
-enum Tracking {
-    Icmap { tracker: Tracker, instance: u64 },
-    Stats { key: Option<String>, wanted: store::Wanted, instance: u64, last: Option<Value> },
+enum Subscription {
+    Icmap {
+        tracker: Tracker,
+        instance: u64,
+    },
+    /// Statistics are computed on demand, so a change is found by comparing with the `last` value.
+    Stats {
+        key: Option<String>,
+        flags: TrackFlags,
+        instance: u64,
+        last: Option<Value>,
+    },
 }
 
-#[derive(Clone, Debug, Default)]
-struct Client {
-    map: Map,
-    next_handle: u64,
-    iterations: BTreeMap<u64, Iteration>,
-    trackings: BTreeMap<u64, Tracking>,
-}
-
-/// All clients of the service. The maps belong to the daemon and are lent for
-/// each request.
-#[derive(Clone, Debug, Default)]
-pub struct Service {
-    clients: BTreeMap<Conn, Client>,
-    /// Which client a tracker of the store belongs to.
-    owners: BTreeMap<Tracker, (Conn, u64)>,
-}
-
-impl Service {
-    /// No clients.
+impl CmapService {
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A client that may connect has connected.
+    /// Registers a client that the daemon has authorized.
     pub fn accepted(&mut self, conn: Conn) {
-        self.clients.insert(conn, Client::default());
+        let (iterations, subscriptions) = (BTreeMap::new(), BTreeMap::new());
+        let client = Client { map: Map::Icmap, last_handle: 0, iterations, subscriptions };
+        self.clients.insert(conn, client);
     }
 
-    /// A client has gone; what it tracked is forgotten.
+    /// Removes a client and its trackers.
     pub fn closed(&mut self, conn: Conn, store: &mut Store) {
         let Some(client) = self.clients.remove(&conn) else { return };
-        for tracking in client.trackings.into_values() {
-            self.forget(&tracking, store);
+        for subscription in client.subscriptions.into_values() {
+            self.unsubscribe(&subscription, store);
         }
     }
 
-    /// Answers a request. A request that does not exist is ignored, a malformed
-    /// one is answered with `CS_ERR_INVALID_PARAM` [CMAP-9]. What others are
-    /// told of a change comes before its answer.
+    /// Handles a request. [CMAP-9] An unknown one is ignored, and a malformed one gets
+    /// `CS_ERR_INVALID_PARAM`. [CMAP-6] The notifications of a change precede its reply.
     pub fn request(
         &mut self,
         conn: Conn,
@@ -108,139 +102,144 @@ impl Service {
         if !self.clients.contains_key(&conn) || frame.channel != Channel::Request {
             return Vec::new();
         }
-        let Some(request) = Request::decode(frame.id, &frame.body) else { return Vec::new() };
+        let Some(id) = RequestId::from_code(frame.id) else { return Vec::new() };
         let mut outputs = Vec::new();
-        let answer = match request {
-            Ok(request) => self.answer(conn, request, store, stats, &mut outputs),
+        let result = match Request::decode(id, &frame.body) {
+            Ok(request) => self.execute(conn, id, request, store, stats, &mut outputs),
             Err(_) => Err(Status::InvalidParam),
         };
-        if answer == Err(Status::NoResources) {
+        if result == Err(Status::NoResources) {
             outputs.push(Output::TooManyOpen);
         }
         outputs.extend(self.notices(store));
-        let (status, body) = match answer {
-            Ok(body) => (Status::Ok, body),
-            Err(status) => (status, vec![0; wire::empty_response_len(frame.id)]),
-        };
-        let id = Request::response_id(frame.id);
-        let frame = Frame { channel: Channel::Response, id, error: status.code(), body };
+        let frame = result.unwrap_or_else(|status| ipc::error_reply(id, status));
         outputs.push(Output::Send { conn, frame });
         outputs
     }
 
-    /// What is to be told of changes that the daemon itself has made.
+    /// Drains the store's notices. The daemon calls this after it has changed keys itself.
     pub fn notices(&self, store: &mut Store) -> Vec<Output> {
-        std::iter::from_fn(|| store.poll_notice()).map(|notice| self.told(notice)).collect()
+        std::iter::from_fn(|| store.poll_notice()).map(|notice| self.route(notice)).collect()
     }
 
-    /// Tells those who track single statistics of their changes; to be called
-    /// about once a second.
+    /// Notifies the trackers of single statistics that have changed. The daemon calls this about
+    /// once a second.
     pub fn poll_stats(&mut self, stats: &dyn Stats) -> Vec<Output> {
         let mut outputs = Vec::new();
         for (conn, client) in &mut self.clients {
-            for tracking in client.trackings.values_mut() {
-                if let Some(event) = tracking.poll(stats) {
-                    outputs.push(Output::Send { conn: *conn, frame: event });
-                }
-            }
+            let events = client.subscriptions.values_mut().filter_map(|it| it.poll(stats));
+            outputs.extend(events.map(|frame| Output::Send { conn: *conn, frame }));
         }
         outputs
     }
 
-    /// Whether anybody tracks statistics.
+    /// Whether any client tracks statistics.
     pub fn tracks_stats(&self) -> bool {
-        let of_stats = |tracking: &Tracking| matches!(tracking, Tracking::Stats { .. });
-        self.clients.values().any(|client| client.trackings.values().any(of_stats))
+        let is_stats = |it: &Subscription| matches!(it, Subscription::Stats { .. });
+        self.clients.values().any(|client| client.subscriptions.values().any(is_stats))
     }
 
-    /// Tells those who track statistics that one is new or gone.
+    /// Notifies the trackers of statistics that a key has been added or deleted.
     pub fn stats_key_changed(&self, event: Event, key: &str, value: &Value) -> Vec<Output> {
-        let told = self.clients.iter().flat_map(|(conn, client)| {
-            let events = client.trackings.values().filter_map(|t| t.appeared(event, key, value));
+        let outputs = self.clients.iter().flat_map(|(conn, client)| {
+            let subscriptions = client.subscriptions.values();
+            let events = subscriptions.filter_map(|it| it.on_stats_key(event, key, value));
             events.map(|frame| Output::Send { conn: *conn, frame })
         });
-        told.collect()
+        outputs.collect()
     }
 
-    fn answer(
+    /// Returns the successful reply.
+    fn execute(
         &mut self,
         conn: Conn,
-        request: Request,
+        id: RequestId,
+        request: Request<'_>,
         store: &mut Store,
         stats: &dyn Stats,
         outputs: &mut Vec<Output>,
-    ) -> Result<Vec<u8>, Status> {
+    ) -> Result<Frame, Status> {
+        // A replacement character is invalid in a key [CMAP-1], as are the bytes that it replaces.
+        let text = |key: &[u8]| String::from_utf8_lossy(key).into_owned();
         let client = self.clients.get_mut(&conn).ok_or(Status::BadHandle)?;
-        match request {
-            Request::Set { .. } | Request::Delete { .. } | Request::Adjust { .. } => {
-                let map = client.map;
-                let done = change(map, request, store)?;
-                outputs.extend(done.map(Output::Clear));
-                Ok(Vec::new())
+        Ok(match request {
+            Request::Set { key, .. } | Request::Delete { key } | Request::Adjust { key, .. } => {
+                let cleared = modify(client.map, &text(key), request, store)?;
+                outputs.extend(cleared.map(Output::Clear));
+                ipc::ack(id)
             }
-            Request::Get { key, room } => client.get(&key, room, store, stats),
-            Request::IterInit { prefix } => client.iter_init(prefix),
-            Request::IterNext { handle } => client.iter_next(handle, store, stats),
+            Request::Get { key, capacity } => client.get(&text(key), capacity, store, stats)?,
+            Request::IterInit { prefix } => HandleReply(client.iter_init(text(prefix))?).encode(id),
+            Request::IterNext { handle } => client.iter_next(handle, store, stats)?.encode(),
             Request::IterFinalize { handle } => {
-                client.iterations.remove(&handle).map(|_| Vec::new()).ok_or(Status::BadHandle)
+                client.iterations.remove(&handle).ok_or(Status::BadHandle)?;
+                ipc::ack(id)
             }
-            Request::TrackAdd { key, wanted, instance } => {
-                self.track(conn, key, wanted, instance, store, stats)
+            Request::TrackAdd { key, flags, instance } => {
+                let handle = self.subscribe(conn, key.map(text), flags, instance, store, stats)?;
+                HandleReply(handle).encode(id)
             }
             Request::TrackDelete { handle } => {
-                let tracking = client.trackings.remove(&handle).ok_or(Status::BadHandle)?;
-                self.forget(&tracking, store);
-                Ok(tracking.instance().to_le_bytes().to_vec())
+                let subscription = client.subscriptions.remove(&handle).ok_or(Status::BadHandle)?;
+                self.unsubscribe(&subscription, store);
+                HandleReply(subscription.instance()).encode(id)
             }
-            Request::SetMap { map } => client.set_map(map),
-        }
+            Request::SetMap { map } => {
+                client.select_map(map)?;
+                ipc::ack(id)
+            }
+        })
     }
 
-    fn track(
+    /// Returns the new tracker's handle.
+    fn subscribe(
         &mut self,
         conn: Conn,
         key: Option<String>,
-        wanted: store::Wanted,
+        flags: TrackFlags,
         instance: u64,
         store: &mut Store,
         stats: &dyn Stats,
-    ) -> Result<Vec<u8>, Status> {
+    ) -> Result<u64, Status> {
         let client = self.clients.get_mut(&conn).ok_or(Status::BadHandle)?;
-        if client.trackings.len() >= MAX_OPEN {
+        if client.subscriptions.len() >= MAX_OPEN {
             return Err(Status::NoResources);
         }
-        let tracking = match client.map {
+        let subscription = match client.map {
             Map::Icmap => {
-                Tracking::Icmap { tracker: store.track(key.as_deref(), wanted)?, instance }
+                let tracker = store.track(key.as_deref(), flags)?;
+                self.owners.insert(tracker, (conn, instance));
+                Subscription::Icmap { tracker, instance }
             }
             Map::Stats => {
-                stats::check_tracking(wanted)?;
+                stats::check_track_flags(flags)?;
                 let last = key.as_deref().and_then(|key| stats.value(key));
-                Tracking::Stats { key, wanted, instance, last }
+                Subscription::Stats { key, flags, instance, last }
             }
         };
-        if let Tracking::Icmap { tracker, .. } = tracking {
-            self.owners.insert(tracker, (conn, instance));
-        }
         let handle = client.new_handle();
-        client.trackings.insert(handle, tracking);
-        Ok(handle.to_le_bytes().to_vec())
+        client.subscriptions.insert(handle, subscription);
+        Ok(handle)
     }
 
-    fn forget(&mut self, tracking: &Tracking, store: &mut Store) {
-        if let Tracking::Icmap { tracker, .. } = tracking {
-            self.owners.remove(tracker);
-            // It was taken from the client's list, so the store has it.
+    fn unsubscribe(&mut self, subscription: &Subscription, store: &mut Store) {
+        if let Subscription::Icmap { tracker, .. } = subscription {
+            let owner = self.owners.remove(tracker);
+            debug_assert!(owner.is_some(), "every tracker of a client has an owner");
+            // This cannot fail, because only the client's list refers to the tracker.
             let _ = store.untrack(*tracker);
         }
     }
 
-    fn told(&self, notice: Notice) -> Output {
-        match self.owners.get(&notice.tracker) {
-            Some((conn, instance)) => {
-                Output::Send { conn: *conn, frame: event_frame(&notice, *instance) }
-            }
-            None => Output::Tell(notice),
+    /// A tracker that no client owns is the daemon's.
+    fn route(&self, notice: Notice) -> Output {
+        let Some(&(conn, instance)) = self.owners.get(&notice.tracker) else {
+            return Output::Tell(notice);
+        };
+        let Notice { event, key, new, old, .. } = notice;
+        Output::Send {
+            conn,
+            frame: notification(instance, event, &key, new.as_ref(), old.as_ref()),
         }
     }
 }
@@ -249,36 +248,35 @@ impl Client {
     fn get(
         &self,
         key: &str,
-        room: u64,
+        capacity: u64,
         store: &Store,
         stats: &dyn Stats,
-    ) -> Result<Vec<u8>, Status> {
-        let room = usize::try_from(room.min(MAX_ROOM + 1)).map_err(|_| Status::NoMemory)?;
-        if room as u64 > MAX_ROOM {
-            return Err(Status::NoMemory);
-        }
+    ) -> Result<Frame, Status> {
+        let capacity = usize::try_from(capacity).ok().filter(|it| *it <= MAX_CAPACITY);
+        let capacity = capacity.ok_or(Status::NoMemory)?;
         let value = match self.map {
             Map::Icmap => store.value(key).cloned(),
             Map::Stats => stats.value(key),
         };
         let value = value.ok_or(Status::NotExist)?;
-        let bytes = value.to_bytes();
-        if room == 0 {
-            return Ok(wire::got(value.value_type(), bytes.len(), &[], 0));
-        }
-        if room < bytes.len() {
+        let mut buffer = value.to_bytes();
+        let len = buffer.len();
+        if capacity != 0 && capacity < len {
             return Err(Status::InvalidParam);
         }
-        Ok(wire::got(value.value_type(), bytes.len(), &bytes, room))
+        // The reply always has the size of the client's buffer.
+        buffer.resize(capacity, 0);
+        let value_type = Some(value.value_type());
+        Ok(GetReply { value_type, len: len as u64, buffer: &buffer }.encode())
     }
 
-    fn iter_init(&mut self, prefix: String) -> Result<Vec<u8>, Status> {
+    fn iter_init(&mut self, prefix: String) -> Result<u64, Status> {
         if self.iterations.len() >= MAX_OPEN {
             return Err(Status::NoResources);
         }
         let handle = self.new_handle();
-        self.iterations.insert(handle, Iteration { prefix, at: None });
-        Ok(handle.to_le_bytes().to_vec())
+        self.iterations.insert(handle, Iteration { prefix, last_key: None });
+        Ok(handle)
     }
 
     fn iter_next(
@@ -286,84 +284,75 @@ impl Client {
         handle: u64,
         store: &Store,
         stats: &dyn Stats,
-    ) -> Result<Vec<u8>, Status> {
+    ) -> Result<Entry, Status> {
         let iteration = self.iterations.get_mut(&handle).ok_or(Status::BadHandle)?;
-        let (prefix, at) = (iteration.prefix.as_str(), iteration.at.as_deref());
+        let (prefix, after) = (iteration.prefix.as_str(), iteration.last_key.as_deref());
         let next = match self.map {
             Map::Icmap => {
-                let next = store.next(prefix, at);
+                let next = store.next(prefix, after);
                 next.map(|(key, value)| (key.to_owned(), value.wire_len(), value.value_type()))
             }
-            // The length of a text is only known to who asks for its value.
+            // An iteration does not compute the statistics, so a string's length is reported as 0.
             Map::Stats => {
-                let next = stats.next(prefix, at);
-                next.map(|(key, kind)| (key, kind.fixed_len().unwrap_or(0), kind))
+                let next = stats.next(prefix, after);
+                next.map(|(key, it)| (key, it.fixed_len().unwrap_or(0), it))
             }
         };
         let (key, len, value_type) = next.ok_or(Status::NoSections)?;
-        let body = wire::iterated(&key, len, value_type);
-        iteration.at = Some(key);
-        Ok(body)
+        iteration.last_key = Some(key.clone());
+        Ok(Entry { key: key.into_bytes(), value_len: len as u64, value_type: Some(value_type) })
     }
 
-    fn set_map(&mut self, map: i32) -> Result<Vec<u8>, Status> {
-        if !self.iterations.is_empty() || !self.trackings.is_empty() {
+    /// Open iterators and trackers belong to the current map, so they prevent a switch.
+    fn select_map(&mut self, code: i32) -> Result<(), Status> {
+        if !self.iterations.is_empty() || !self.subscriptions.is_empty() {
             return Err(Status::Busy);
         }
-        self.map = match map {
-            MAP_ICMAP => Map::Icmap,
-            MAP_STATS => Map::Stats,
-            _ => return Err(Status::NotExist),
-        };
-        Ok(Vec::new())
+        self.map = Map::from_code(code).ok_or(Status::NotExist)?;
+        Ok(())
     }
 
     fn new_handle(&mut self) -> u64 {
-        self.next_handle += 1;
-        self.next_handle
+        self.last_handle += 1;
+        self.last_handle
     }
 }
 
-impl Tracking {
+impl Subscription {
     fn instance(&self) -> u64 {
         match self {
             Self::Icmap { instance, .. } | Self::Stats { instance, .. } => *instance,
         }
     }
 
-    /// The event for a single statistic that has changed since the last poll.
-    /// The reference sends the new value as the old one too.
+    /// Returns the event for a single statistic that has changed since the last poll.
     fn poll(&mut self, stats: &dyn Stats) -> Option<Frame> {
-        let Self::Stats { key: Some(key), wanted, instance, last } = self else { return None };
-        if *wanted & store::PREFIX != 0 {
+        let Self::Stats { key: Some(key), flags, instance, last } = self else { return None };
+        if flags.contains(TrackFlags::PREFIX) {
             return None;
         }
-        let now = stats.value(key)?;
-        if last.as_ref() == Some(&now) {
+        let value = stats.value(key)?;
+        if last.as_ref() == Some(&value) {
             return None;
         }
-        *last = Some(now.clone());
-        Some(stats_event(Event::Modify, key, &now, *instance))
+        *last = Some(value.clone());
+        Some(stats_notification(*instance, Event::Modify, key, &value))
     }
 
-    fn appeared(&self, event: Event, changed: &str, value: &Value) -> Option<Frame> {
-        let Self::Stats { key, wanted, instance, .. } = self else { return None };
-        let below = *wanted & store::PREFIX != 0;
-        let is_meant = match key {
-            Some(key) => changed == key || below && changed.starts_with(key.as_str()),
-            None => below,
-        };
-        let is_wanted = is_meant && *wanted & event as i32 != 0;
-        is_wanted.then(|| stats_event(event, changed, value, *instance))
+    fn on_stats_key(&self, event: Event, changed: &str, value: &Value) -> Option<Frame> {
+        let Self::Stats { key, flags, instance, .. } = self else { return None };
+        let is_tracked = flags.matches(key.as_deref(), event, changed);
+        is_tracked.then(|| stats_notification(*instance, event, changed, value))
     }
 }
 
-/// Changes the map; Some when statistics are to be cleared.
-fn change(map: Map, request: Request, store: &mut Store) -> Result<Option<Clear>, Status> {
-    let key = match &request {
-        Request::Set { key, .. } | Request::Delete { key } | Request::Adjust { key, .. } => key,
-        _ => return Err(Status::InvalidParam),
-    };
+/// Executes a set, delete or adjust request for `key`. Returns the statistics to reset, if any.
+fn modify(
+    map: Map,
+    key: &str,
+    request: Request<'_>,
+    store: &mut Store,
+) -> Result<Option<Clear>, Status> {
     let is_read_only = match map {
         Map::Icmap => store.is_read_only(key),
         Map::Stats => stats::is_read_only(key),
@@ -372,28 +361,31 @@ fn change(map: Map, request: Request, store: &mut Store) -> Result<Option<Clear>
         return Err(Status::Access);
     }
     match (map, request) {
-        (Map::Icmap, Request::Set { key, len, value_type, bytes }) => {
-            let value_type = Type::from_number(value_type).ok_or(Status::InvalidParam)?;
-            let value = Value::from_client(value_type, len, &bytes).ok_or(Status::InvalidParam)?;
-            store.set(&key, value).map(|()| None)
+        (Map::Icmap, Request::Set { len, value, .. }) => {
+            let value = value.value_type.and_then(|it| Value::from_client(it, len, &value.bytes));
+            store.set(key, value.ok_or(Status::InvalidParam)?).map(|()| None)
         }
-        (Map::Icmap, Request::Delete { key }) => store.delete(&key).map(|()| None),
-        (Map::Icmap, Request::Adjust { key, step }) => store.adjust(&key, step).map(|()| None),
-        (Map::Stats, Request::Set { key, .. }) => stats::cleared_by(&key).map(Some),
+        (Map::Icmap, Request::Delete { .. }) => store.delete(key).map(|()| None),
+        (Map::Icmap, Request::Adjust { step, .. }) => store.adjust(key, step).map(|()| None),
+        (Map::Stats, Request::Set { .. }) => stats::cleared_by(key).map(Some),
         _ => Err(Status::NotSupported),
     }
 }
 
-fn stats_event(event: Event, key: &str, value: &Value, instance: u64) -> Frame {
-    let both = Some(value.clone());
-    let key = key.to_owned();
-    let notice = Notice { tracker: Tracker(0), event, key, new: both.clone(), old: both };
-    event_frame(&notice, instance)
+/// Like upstream, sends a statistic's new value as the old one too.
+fn stats_notification(instance: u64, event: Event, key: &str, value: &Value) -> Frame {
+    notification(instance, event, key, Some(value), Some(value))
 }
 
-fn event_frame(notice: &Notice, instance: u64) -> Frame {
-    let body = wire::notification(notice, instance);
-    Frame { channel: Channel::Event, id: id::NOTIFY, error: Status::Ok.code(), body }
+fn notification(
+    instance: u64,
+    event: Event,
+    key: &str,
+    new: Option<&Value>,
+    old: Option<&Value>,
+) -> Frame {
+    let [new, old] = [new, old].map(|value| value.map(RawValue::from).unwrap_or_default());
+    Notification { instance, key: key.as_bytes(), event, new, old }.encode()
 }
 
 #[cfg(test)]

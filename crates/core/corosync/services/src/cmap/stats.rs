@@ -1,18 +1,19 @@
-//! The map of statistics: read only, computed when it is asked for.
+//! The statistics map, which is read-only and computed on demand.
 
-use crate::cmap::{Status, Type, Value, store};
+use crate::cmap::{Status, TrackFlags, Type, Value};
 
-/// Where the statistics come from: the daemon that owns the numbers.
+/// The source of the statistics. The daemon implements it.
 pub trait Stats {
-    /// A statistic's present value.
+    /// A statistic's current value.
     fn value(&self, key: &str) -> Option<Value>;
 
-    /// The first key with this prefix behind `after`, and its type.
+    /// The first key with this prefix that sorts after `after`, and its type.
     fn next(&self, prefix: &str, after: Option<&str>) -> Option<(String, Type)>;
 }
 
-/// Which statistics a client wants cleared.
+/// The group of statistics that a client resets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[deprecated = "later:Clear=StatsGroup"]
 pub enum Clear {
     /// `stats.clear.knet`
     Knet,
@@ -27,7 +28,7 @@ pub enum Clear {
 }
 
 const CLEAR_PREFIX: &str = "stats.clear.";
-const CLEARERS: [(&str, Clear); 5] = [
+const CLEAR_KEYS: [(&str, Clear); 5] = [
     ("stats.clear.knet", Clear::Knet),
     ("stats.clear.ipc", Clear::Ipc),
     ("stats.clear.totem", Clear::Totem),
@@ -35,26 +36,24 @@ const CLEARERS: [(&str, Clear); 5] = [
     ("stats.clear.all", Clear::All),
 ];
 
-/// Whether writing this key means something; all else is read-only.
+/// Only the `stats.clear.` keys can be written.
 pub fn is_read_only(key: &str) -> bool {
     !key.starts_with(CLEAR_PREFIX)
 }
 
-/// What writing this key clears.
+/// The statistics that a write to this key resets.
 pub fn cleared_by(key: &str) -> Result<Clear, Status> {
-    let found = CLEARERS.into_iter().find(|(prefix, _)| key.starts_with(prefix));
+    let found = CLEAR_KEYS.into_iter().find(|(prefix, _)| key.starts_with(prefix));
     found.map(|(_, clear)| clear).ok_or(Status::NotSupported)
 }
 
-/// Whether statistics can be tracked like this: below a prefix only coming and
-/// going, and both of them.
-pub fn check_tracking(wanted: store::Wanted) -> Result<(), Status> {
-    let both = store::Event::Add as i32 | store::Event::Delete as i32;
-    let is_prefix = wanted & store::PREFIX != 0;
-    if is_prefix && wanted & both != both { Err(Status::NotSupported) } else { Ok(()) }
+/// A prefix tracker of statistics gets only additions and deletions, and must request both.
+pub fn check_track_flags(flags: TrackFlags) -> Result<(), Status> {
+    let has_both = flags.contains(TrackFlags::ADD | TrackFlags::DELETE);
+    if flags.contains(TrackFlags::PREFIX) && !has_both { Err(Status::NotSupported) } else { Ok(()) }
 }
 
-/// No statistics at all; for tests and for a daemon that has none yet.
+/// An empty statistics map, for tests and simulations.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoStats;
 

@@ -1,62 +1,41 @@
-//! The keys, who may change them, and who is told of a change.
+//! Stores the keys, their read-only marks and their trackers.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
 
-use crate::cmap::{Status, Value, name};
+use crate::cmap::{Event, Status, TrackFlags, Value, name};
 
-/// What happened to a key; the numbers are the wire's.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(i32)]
-pub enum Event {
-    /// It is gone.
-    Delete = 1,
-    /// It has another value, or another type.
-    Modify = 2,
-    /// It is new.
-    Add = 4,
-}
-
-/// What a tracker wants to hear: [`Event`] numbers and [`PREFIX`], joined.
-pub type Wanted = i32;
-/// Flag of [`Wanted`]: all keys that begin with the tracked one.
-pub const PREFIX: Wanted = 8;
-/// All bits that [`Wanted`] may have.
-pub const WANTED_ALL: Wanted = 15;
-
-/// Someone who is told of changes; numbers are never used again.
+/// Identifies a tracker. The numbers are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[deprecated = "later:Tracker=TrackerId"]
 pub struct Tracker(pub u64);
 
-/// What a tracker is told.
+/// A change of a key, as it is reported to one tracker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
-    /// Who is told.
     pub tracker: Tracker,
-    /// What happened.
     pub event: Event,
-    /// To which key.
     pub key: String,
-    /// Its value now; None when it is gone.
+    /// `None` if the key was deleted.
     pub new: Option<Value>,
-    /// Its value before; None when it is new, or was counted up unseen.
+    /// `None` if the key is new, or was changed by [`Store::increment`].
     pub old: Option<Value>,
 }
 
 #[derive(Clone, Debug)]
-struct Tracking {
+struct Subscription {
     tracker: Tracker,
-    /// None: every key.
+    /// `None` tracks all keys.
     key: Option<String>,
-    wanted: Wanted,
+    flags: TrackFlags,
 }
 
-/// The map. Changes are told in the order in which they were made; the notices
-/// wait in [`Store::poll_notice`].
+/// The map. Its notices are queued in the order of the changes, until [`Store::poll_notice`] takes
+/// them.
 #[derive(Clone, Debug, Default)]
 pub struct Store {
     keys: BTreeMap<String, Value>,
-    trackings: Vec<Tracking>,
+    subscriptions: Vec<Subscription>,
     next_tracker: u64,
     notices: VecDeque<Notice>,
     read_only_keys: BTreeSet<String>,
@@ -64,28 +43,26 @@ pub struct Store {
 }
 
 impl Store {
-    /// An empty map.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A key's value.
     pub fn value(&self, key: &str) -> Option<&Value> {
         self.keys.get(key)
     }
 
-    /// A key's text.
+    /// A key's value, if it is a UTF-8 string.
     pub fn text(&self, key: &str) -> Option<&str> {
         self.value(key)?.as_text()
     }
 
-    /// All keys and values in the order of the keys' bytes [CMAP-3].
+    /// [CMAP-3] All keys and values, in the byte order of the keys.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
         self.keys.iter().map(|(key, value)| (key.as_str(), value))
     }
 
-    /// The first key with this prefix behind `after`, and its value. Keys that
-    /// come and go between two calls disturb nothing [CMAP-3].
+    /// The first key with this prefix that sorts after `after`, and its value. [CMAP-3] Keys may be
+    /// added and deleted between two calls.
     pub fn next(&self, prefix: &str, after: Option<&str>) -> Option<(&str, &Value)> {
         let from = match after {
             Some(after) if after >= prefix => Bound::Excluded(after),
@@ -95,8 +72,8 @@ impl Store {
         key.starts_with(prefix).then_some((key.as_str(), value))
     }
 
-    /// Gives a key a value. The value that it has already is no change and is
-    /// not told [CMAP-4].
+    /// Sets a key. [CMAP-4] Setting its current value and type is not a change, and notifies no
+    /// tracker.
     pub fn set(&mut self, key: &str, value: Value) -> Result<(), Status> {
         let old = match self.keys.get(key) {
             Some(old) if *old == value => return Ok(()),
@@ -105,60 +82,63 @@ impl Store {
             None => None,
         };
         let event = if old.is_some() { Event::Modify } else { Event::Add };
-        self.tell(event, key, Some(&value), old.as_ref());
+        self.notify(event, key, Some(&value), old.as_ref());
         self.keys.insert(key.to_owned(), value);
         Ok(())
     }
 
-    /// Takes a key away.
     pub fn delete(&mut self, key: &str) -> Result<(), Status> {
         let old = self.keys.remove(key).ok_or(Status::NotExist)?;
-        self.tell(Event::Delete, key, None, Some(&old));
+        self.notify(Event::Delete, key, None, Some(&old));
         Ok(())
     }
 
-    /// Adds to an integer, wrapping as its type does.
+    /// Adds `step` to an integer, wrapping around in its type.
     pub fn adjust(&mut self, key: &str, step: i32) -> Result<(), Status> {
         let value = self.value(key).ok_or(Status::NotExist)?;
         let value = value.adjusted(step).ok_or(Status::InvalidParam)?;
         self.set(key, value)
     }
 
-    /// Adds to a counter that changes too often for its old values to matter:
-    /// trackers hear of it without one.
+    /// Like [`Store::adjust`], for counters that change often. Trackers do not get the old value.
+    #[deprecated = "later:count=increment"]
     pub fn count(&mut self, key: &str, step: i32) -> Result<(), Status> {
         let value = self.keys.get_mut(key).ok_or(Status::NotExist)?;
         let counted = value.adjusted(step).ok_or(Status::InvalidParam)?;
         *value = counted.clone();
-        self.tell(Event::Modify, key, Some(&counted), None);
+        self.notify(Event::Modify, key, Some(&counted), None);
         Ok(())
     }
 
-    /// Tells of changes to `key` (None: to every key, with [`PREFIX`]) from now on.
-    pub fn track(&mut self, key: Option<&str>, wanted: Wanted) -> Result<Tracker, Status> {
-        if wanted & !WANTED_ALL != 0 {
+    /// Adds a tracker for `key`. With `None` and [`TrackFlags::PREFIX`], it tracks all keys.
+    pub fn track(
+        &mut self,
+        key: Option<&str>,
+        flags: impl Into<TrackFlags>,
+    ) -> Result<Tracker, Status> {
+        let flags = flags.into();
+        if !TrackFlags::all().contains(flags) {
             return Err(Status::InvalidParam);
         }
         let tracker = Tracker(self.next_tracker);
         self.next_tracker += 1;
-        self.trackings.push(Tracking { tracker, key: key.map(str::to_owned), wanted });
+        self.subscriptions.push(Subscription { tracker, key: key.map(str::to_owned), flags });
         Ok(tracker)
     }
 
-    /// Tells this tracker nothing any more, not even what waits.
+    /// Removes a tracker and its queued notices.
     pub fn untrack(&mut self, tracker: Tracker) -> Result<(), Status> {
-        let before = self.trackings.len();
-        self.trackings.retain(|t| t.tracker != tracker);
+        let before = self.subscriptions.len();
+        self.subscriptions.retain(|t| t.tracker != tracker);
         self.notices.retain(|n| n.tracker != tracker);
-        if self.trackings.len() == before { Err(Status::NotExist) } else { Ok(()) }
+        if self.subscriptions.len() == before { Err(Status::NotExist) } else { Ok(()) }
     }
 
-    /// The next thing that somebody is to be told.
     pub fn poll_notice(&mut self) -> Option<Notice> {
         self.notices.pop_front()
     }
 
-    /// Forbids or allows clients to change a key, or all keys with a prefix.
+    /// Sets whether clients are barred from changing a key, or all keys with a prefix.
     pub fn set_read_only(
         &mut self,
         key: &str,
@@ -180,21 +160,21 @@ impl Store {
         }
     }
 
-    /// Whether clients are kept from changing a key [CMAP-5].
+    /// [CMAP-5] Whether clients are barred from changing a key.
     pub fn is_read_only(&self, key: &str) -> bool {
         self.read_only_keys.contains(key)
             || self.read_only_prefixes.iter().any(|prefix| key.starts_with(prefix))
     }
 
-    /// Queues a notice for each tracker that wants it [CMAP-6]: those of the
-    /// key itself first, then those of shorter and shorter prefixes. On one
-    /// key, the youngest of those without [`PREFIX`] comes first, then those
-    /// with it, eldest first; trackers of everything come last, youngest first.
-    fn tell(&mut self, event: Event, key: &str, new: Option<&Value>, old: Option<&Value>) {
-        let mut told: Vec<&Tracking> =
-            self.trackings.iter().filter(|t| t.hears(event, key)).collect();
-        told.sort_by_key(|t| t.rank());
-        let notices = told.into_iter().map(|t| Notice {
+    /// [CMAP-6] Queues a notice for each matching tracker: first those of the key itself, and then
+    /// those of ever shorter prefixes. For one key, trackers without `PREFIX` come first, from
+    /// newest to oldest, and then those with it, from oldest to newest. Trackers of all keys come
+    /// last, from newest to oldest.
+    fn notify(&mut self, event: Event, key: &str, new: Option<&Value>, old: Option<&Value>) {
+        let mut matching: Vec<&Subscription> =
+            self.subscriptions.iter().filter(|t| t.matches(event, key)).collect();
+        matching.sort_by_key(|t| t.sort_key());
+        let notices = matching.into_iter().map(|t| Notice {
             tracker: t.tracker,
             event,
             key: key.to_owned(),
@@ -205,23 +185,18 @@ impl Store {
     }
 }
 
-impl Tracking {
-    fn hears(&self, event: Event, key: &str) -> bool {
-        let all_below = self.wanted & PREFIX != 0;
-        let is_meant = match &self.key {
-            Some(tracked) => key == tracked || all_below && key.starts_with(tracked),
-            None => all_below,
-        };
-        is_meant && self.wanted & event as i32 != 0
+impl Subscription {
+    fn matches(&self, event: Event, key: &str) -> bool {
+        self.flags.matches(self.key.as_deref(), event, key)
     }
 
-    fn rank(&self) -> (std::cmp::Reverse<usize>, bool, i128) {
+    fn sort_key(&self) -> (std::cmp::Reverse<usize>, bool, i128) {
         let number = i128::from(self.tracker.0);
-        let all_below = self.wanted & PREFIX != 0;
-        let eldest_first = self.key.is_some() && all_below;
+        let is_prefix = self.flags.contains(TrackFlags::PREFIX);
+        let is_oldest_first = self.key.is_some() && is_prefix;
         let depth = self.key.as_ref().map_or(0, String::len);
-        let turn = if eldest_first { number } else { -number };
-        (std::cmp::Reverse(depth), all_below, turn)
+        let age_order = if is_oldest_first { number } else { -number };
+        (std::cmp::Reverse(depth), is_prefix, age_order)
     }
 }
 

@@ -1,20 +1,19 @@
-//! The configuration's version, compared when a ring has formed.
+//! [CMAP-8] Compares the configuration's version when a ring forms.
 //!
-//! Each node multicasts its `totem.config_version`; a node that sees at its
-//! first synchronization with others that its own is not the highest ends,
-//! because it runs on a file that the administrator has since replaced.
+//! Each node multicasts its `totem.config_version`. A node exits at its first synchronization with
+//! others if its version is not the highest, because its file is then outdated.
 
+use corosync_proto::cmap::{KEY_FIELD_LEN, MAX_VALUE_LEN};
 use sansio::cluster::Node;
 use sansio::wire::{Malformed, Reader, Writer};
 
-use crate::cmap::{Store, Type, Value, value};
+use crate::cmap::{Store, Type, Value};
 
 /// The key that is compared.
 pub const CONFIG_VERSION: &str = "totem.config_version";
 
-const NAME_LEN: usize = 256;
 const ITEM_ALIGN: usize = 8;
-/// Most items in one message; the reference's limit.
+/// Upstream's limit for the items in one message.
 const MAX_ITEMS: u8 = 32;
 
 /// Why the message was sent.
@@ -23,36 +22,37 @@ const MAX_ITEMS: u8 = 32;
 pub enum Reason {
     /// A ring has formed.
     Sync = 0,
-    /// The version has changed while running.
+    /// The version has changed at run time.
     NewVersion = 1,
 }
 
-/// The one message of the service: keys and their values.
+/// cmap's only ring message, which is a list of keys and their values.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// Why it was sent; None for a reason from the future.
+    /// `None` for an unknown reason, which a later version may send.
     pub reason: Option<Reason>,
-    /// Keys and values; None where the sender does not have the key.
+    /// The value is `None` if the sender does not have the key.
     pub items: Vec<(String, Option<Value>)>,
 }
 
 impl Message {
-    /// The message that tells the version of this map.
+    /// The message that reports the configuration version in `store`.
+    #[deprecated = "later:of=from_store"]
     pub fn of(store: &Store, reason: Reason) -> Self {
         let item = (CONFIG_VERSION.to_owned(), store.value(CONFIG_VERSION).cloned());
         Self { reason: Some(reason), items: vec![item] }
     }
 
-    /// The version that the message tells; 0 where the sender has none.
+    /// The reported version, or 0 if the sender has none.
     pub fn config_version(&self) -> u64 {
-        let told = self.items.iter().find(|(key, _)| key == CONFIG_VERSION);
-        told.and_then(|(_, value)| value.as_ref()?.as_u64()).unwrap_or(0)
+        let item = self.items.iter().find(|(key, _)| key == CONFIG_VERSION);
+        item.and_then(|(_, value)| value.as_ref()?.as_u64()).unwrap_or(0)
     }
 
-    /// The message with its libqb header, whose id is 0 (service 0, message 0).
+    /// Encodes the message with its header, whose ID is 0 (service 0, message 0).
     ///
     /// # Panics
-    /// When a key is longer than 255 bytes or there are more than 32.
+    /// If a key is longer than 256 bytes, or there are more than 255 items. Receivers accept 32.
     pub fn encode(&self) -> Vec<u8> {
         let mut items = Writer::new();
         for (key, value) in &self.items {
@@ -68,7 +68,7 @@ impl Message {
         w.raw(&items).finish()
     }
 
-    /// Reads a message; `swapped` when its sender has the other byte order.
+    /// Decodes a message. `swapped` is set if the sender has the opposite byte order.
     pub fn decode(bytes: &[u8], swapped: bool) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
         r.take(16, "a header")?;
@@ -91,7 +91,7 @@ impl Message {
 const HEADER_LEN: usize = 48;
 
 fn put_item(w: &mut Writer, key: &str, value: Option<&Value>) {
-    let mut name = [0; NAME_LEN];
+    let mut name = [0; KEY_FIELD_LEN];
     name[..key.len()].copy_from_slice(key.as_bytes());
     let bytes = value.map(Value::to_bytes).unwrap_or_default();
     let number = value.map_or(0, |v| v.value_type() as u8);
@@ -105,7 +105,7 @@ fn item(r: &mut Reader<'_>, swapped: bool) -> Result<(String, Option<Value>), Ma
         (len, false) => len,
     };
     r.take(6, "padding")?;
-    let name = r.take(NAME_LEN, "a key")?;
+    let name = r.take(KEY_FIELD_LEN, "a key")?;
     let key = name.get(..usize::from(key_len)).and_then(|k| std::str::from_utf8(k).ok());
     let key = key.filter(|key| !key.contains('\0'));
     let key = key.ok_or_else(|| r.refuse("a key's name"))?.to_owned();
@@ -114,7 +114,7 @@ fn item(r: &mut Reader<'_>, swapped: bool) -> Result<(String, Option<Value>), Ma
         (len, true) => len.swap_bytes(),
         (len, false) => len,
     };
-    let len = usize::try_from(len).ok().filter(|len| *len <= value::MAX_LEN + 1);
+    let len = usize::try_from(len).ok().filter(|len| *len <= MAX_VALUE_LEN + 1);
     let len = len.ok_or_else(|| r.refuse("a value of at most 16 KiB"))?;
     let mut bytes = r.take(len, "a value")?.to_vec();
     // The last item may come without its padding.
@@ -137,67 +137,67 @@ fn padding(len: usize) -> usize {
     len.next_multiple_of(ITEM_ALIGN) - len
 }
 
-/// What is to be done after a synchronization.
+/// The result of the comparison.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Nothing.
+    /// The daemon keeps running.
+    #[deprecated = "later:Stay=Continue"]
     Stay,
-    /// Log this and stop the daemon.
+    /// The daemon logs this message and shuts down.
     Exit(String),
 }
 
-/// Follows one synchronization after the other [CMAP-8].
+/// [CMAP-8] Compares the versions in each synchronization.
 #[derive(Clone, Debug, Default)]
 pub struct VersionCheck {
-    mine: u64,
-    highest: u64,
-    alone: bool,
+    local_version: u64,
+    highest_version: u64,
+    is_alone: bool,
     has_synced: bool,
 }
 
 impl VersionCheck {
-    /// Before the first ring.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A ring has formed; `came_along` is how many nodes of the old ring are in
-    /// the transitional configuration.
-    pub fn begin(&mut self, store: &Store, came_along: usize) {
-        self.mine = store.value(CONFIG_VERSION).and_then(Value::as_u64).unwrap_or(0);
-        self.highest = self.mine;
-        self.alone = came_along == 0;
+    /// Starts a synchronization. `transitional_members` is the number of nodes that come from this
+    /// node's previous ring.
+    pub fn begin(&mut self, store: &Store, transitional_members: usize) {
+        self.local_version = store.value(CONFIG_VERSION).and_then(Value::as_u64).unwrap_or(0);
+        self.highest_version = self.local_version;
+        self.is_alone = transitional_members == 0;
     }
 
-    /// A node told its version: it is kept in the map for tools to see.
+    /// Records a node's version, and publishes it in the map.
     pub fn received(&mut self, store: &mut Store, me: Node, from: Node, message: &Message) {
         if message.reason.is_none() {
             return;
         }
         let version = message.config_version();
         if from != me {
-            self.highest = self.highest.max(version);
+            self.highest_version = self.highest_version.max(version);
         }
         let key = format!("runtime.members.{}.config_version", from.0);
         store.set(&key, Value::U64(version)).expect("a valid name");
     }
 
-    /// The version of this map has changed while running.
+    /// Records a change of the local version at run time.
     pub fn changed(&mut self, store: &Store) {
-        self.mine = store.value(CONFIG_VERSION).and_then(Value::as_u64).unwrap_or(0);
+        self.local_version = store.value(CONFIG_VERSION).and_then(Value::as_u64).unwrap_or(0);
     }
 
-    /// All have told theirs.
+    /// Compares the versions, after those of all members have been delivered.
     pub fn activate(&mut self) -> Verdict {
-        if self.alone || std::mem::replace(&mut self.has_synced, true) {
+        if self.is_alone || std::mem::replace(&mut self.has_synced, true) {
             return Verdict::Stay;
         }
-        if self.mine == 0 || self.mine == self.highest {
+        if self.local_version == 0 || self.local_version == self.highest_version {
             return Verdict::Stay;
         }
         Verdict::Exit(format!(
             "Received config version ({}) is different than my config version ({})! Exiting",
-            self.highest, self.mine
+            self.highest_version, self.local_version
         ))
     }
 }

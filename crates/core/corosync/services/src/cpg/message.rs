@@ -1,11 +1,10 @@
-//! What the cpg services of the nodes say to each other.
+//! The ring messages of the CPG service, in upstream's layout.
 
+use corosync_proto::cpg::{Fragment, FragmentKind, GroupName, Reason};
 use corosync_proto::{Layout, NODES_MAX, Service, View};
 use sansio::cluster::Node;
 use sansio::edge::Conn;
 use sansio::wire::Malformed;
-
-use corosync_proto::cpg::{NAME_LEN, Name};
 
 const PROCJOIN: u16 = 0;
 const PROCLEAVE: u16 = 1;
@@ -16,147 +15,98 @@ const DOWNLIST: u16 = 5;
 const PARTIAL_MCAST: u16 = 6;
 
 const JOINLIST_HEADER: usize = 24;
-const JOINLIST_ENTRY: usize = 8 + NAME_LEN;
+const JOINLIST_ENTRY: usize = 8 + GroupName::ENCODED_LEN;
 const DOWNLIST_LEN: usize = 1568;
 
-/// Why a process joined or left.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reason {
-    /// It asked to.
-    Join = 1,
-    /// It asked to.
-    Leave = 2,
-    /// Its node has gone.
-    NodeDown = 3,
-    /// Its node has come.
-    NodeUp = 4,
-    /// It ended, or its connection did.
-    ProcDown = 5,
-}
-
-impl Reason {
-    /// The number in messages and lists.
-    pub fn number(self) -> u32 {
-        self as u32
-    }
-}
-
-/// A part of a message that was too long for one.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Part {
-    /// Length of the whole message.
-    pub whole_len: u32,
-    /// 1 first, 2 continued, 3 last.
-    pub kind: u32,
-}
-
-/// What a process sends, where it lies in a message: most messages are these,
-/// and some are large.
+/// A borrowed [`Message::Mcast`]. Most messages are multicasts and some are large, so their payload
+/// is not copied.
 #[derive(Clone, Debug)]
-pub(crate) struct Sent<'a> {
-    pub(crate) group: Name,
-    pub(crate) pid: u32,
-    pub(crate) bytes: &'a [u8],
-    /// None: the message is whole.
-    pub(crate) part: Option<Part>,
+pub(super) struct Multicast<'a> {
+    pub(super) group: GroupName,
+    pub(super) pid: u32,
+    pub(super) payload: &'a [u8],
+    /// `None` if the message is not fragmented.
+    pub(super) fragment: Option<Fragment>,
 }
 
-impl<'a> Sent<'a> {
-    /// Reads a message; None: it is of another kind.
-    pub(crate) fn decode(bytes: &'a [u8]) -> Result<Option<Self>, Malformed> {
-        let (id, view) = View::message(bytes)?;
-        match u16::try_from(id & 0xffff).unwrap_or(u16::MAX) {
-            MCAST => whole(&view).map(Some),
-            PARTIAL_MCAST => part(&view).map(Some),
+impl<'a> Multicast<'a> {
+    /// Returns `None` for any other type of message.
+    pub(super) fn decode(bytes: &'a [u8]) -> Result<Option<Self>, Malformed> {
+        let (number, view) = View::service_message(bytes)?;
+        match number {
+            MCAST => decode_mcast(&view).map(Some),
+            PARTIAL_MCAST => decode_partial_mcast(&view).map(Some),
             _ => Ok(None),
         }
     }
 
-    /// The message as it goes to the ring.
-    pub(crate) fn encode(&self, me: Node, source: Conn) -> Vec<u8> {
-        encode_mcast(&self.group, self.pid, self.bytes, self.part.as_ref(), (me, source))
+    pub(super) fn encode(&self, me: Node, source: Conn) -> Vec<u8> {
+        encode_mcast(&self.group, self.pid, self.payload, self.fragment.as_ref(), (me, source))
     }
 }
 
-impl From<Sent<'_>> for Message {
-    fn from(Sent { group, pid, bytes, part }: Sent<'_>) -> Self {
-        Self::Mcast { group, pid, bytes: bytes.to_vec(), part }
+impl From<Multicast<'_>> for Message {
+    fn from(Multicast { group, pid, payload, fragment }: Multicast<'_>) -> Self {
+        Self::Mcast { group, pid, payload: payload.to_vec(), fragment }
     }
 }
 
-/// A message between nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
-    /// A process of the sender joins.
-    Join {
-        /// The group.
-        group: Name,
-        /// The process.
-        pid: u32,
-    },
-    /// A process of the sender leaves; the reason is passed on as it came.
+    /// A process on the sending node joins a group.
+    Join { group: GroupName, pid: u32 },
+    /// A process on the sending node leaves a group.
     Leave {
-        /// The group.
-        group: Name,
-        /// The process.
+        group: GroupName,
         pid: u32,
-        /// A [`Reason`] by number.
+        /// The code of a [`Reason`]. Clients get it unchanged, even if it is unknown.
         reason: u32,
     },
-    /// All processes of the sender, during synchronization.
-    JoinList(Vec<(u32, Name)>),
-    /// A message to a group, whole or in parts.
+    /// The PID and group of every process on the sending node. It is sent during a synchronization.
+    JoinList(Vec<(u32, GroupName)>),
+    /// A message to a group, or one fragment of it.
     Mcast {
-        /// The group.
-        group: Name,
-        /// The sending process.
+        group: GroupName,
         pid: u32,
-        /// What was sent.
-        bytes: Vec<u8>,
-        /// None: the message is whole.
-        part: Option<Part>,
+        payload: Vec<u8>,
+        /// `None` if the message is not fragmented.
+        fragment: Option<Fragment>,
     },
-    /// Which nodes the sender has lost; nobody acts on it, each knows its own.
+    /// The nodes that the sender has lost. Receivers ignore it, because each computes its own list.
     DownList {
-        /// How many members the sender's last synchronized ring had.
+        /// The number of members in the sender's last synchronized ring.
         old_members: u32,
-        /// Those that have not come along.
+        /// Those of them that did not come directly into the new ring.
         left: Vec<Node>,
     },
-    /// The same of versions before 2.0; nobody acts on it.
+    /// The down list of versions before 2.0, which is also ignored.
     DownListOld,
 }
 
 impl Message {
-    /// Reads a message.
-    ///
     /// # Errors
-    /// It is cut short, its counts do not fit its size, or nobody knows it.
+    /// The message is truncated, has a count that does not fit its size, or has an unknown type.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
-        let (id, view) = View::message(bytes)?;
-        let id = u16::try_from(id & 0xffff).unwrap_or(u16::MAX);
-        match id {
-            PROCJOIN | PROCLEAVE => process(id, &view),
-            JOINLIST => join_list(&view),
-            MCAST => whole(&view).map(Self::from),
-            PARTIAL_MCAST => part(&view).map(Self::from),
-            DOWNLIST => down_list(&view),
+        let (number, view) = View::service_message(bytes)?;
+        match number {
+            PROCJOIN | PROCLEAVE => decode_process(number, &view),
+            JOINLIST => decode_join_list(&view),
+            MCAST => decode_mcast(&view).map(Self::from),
+            PARTIAL_MCAST => decode_partial_mcast(&view).map(Self::from),
+            DOWNLIST => decode_down_list(&view),
             DOWNLIST_OLD => Ok(Self::DownListOld),
             _ => Err(Malformed { at: 0, wanted: "a known cpg message type" }),
         }
     }
 
-    /// The message as it goes to the ring; `source` is the local connection on
-    /// whose behalf `me` sends.
+    /// `source` is the local connection on whose behalf the node `me` sends.
     pub fn encode(&self, me: Node, source: Conn) -> Vec<u8> {
         match self {
-            Self::Join { group, pid } => {
-                encode_process(PROCJOIN, group, *pid, Reason::Join.number())
-            }
+            Self::Join { group, pid } => encode_process(PROCJOIN, group, *pid, Reason::Join.code()),
             Self::Leave { group, pid, reason } => encode_process(PROCLEAVE, group, *pid, *reason),
             Self::JoinList(entries) => encode_join_list(entries),
-            Self::Mcast { group, pid, bytes, part } => {
-                encode_mcast(group, *pid, bytes, part.as_ref(), (me, source))
+            Self::Mcast { group, pid, payload, fragment } => {
+                encode_mcast(group, *pid, payload, fragment.as_ref(), (me, source))
             }
             Self::DownList { old_members, left } => {
                 let layout = Layout::message(Service::CPG.message_id(DOWNLIST), DOWNLIST_LEN);
@@ -171,60 +121,62 @@ impl Message {
     }
 }
 
-fn process(id: u16, view: &View<'_>) -> Result<Message, Malformed> {
-    let group = Name::read(view, 16)?;
+fn decode_process(number: u16, view: &View<'_>) -> Result<Message, Malformed> {
+    let group = GroupName::read(view, 16)?;
     let pid = view.u32(152, "a process")?;
     let reason = view.u32(160, "a reason")?;
-    Ok(match id {
+    Ok(match number {
         PROCJOIN => Message::Join { group, pid },
         _ => Message::Leave { group, pid, reason },
     })
 }
 
-fn join_list(view: &View<'_>) -> Result<Message, Malformed> {
+fn decode_join_list(view: &View<'_>) -> Result<Message, Malformed> {
     let entries = view.tail(JOINLIST_HEADER, "a list of processes")?;
     if entries.len() % JOINLIST_ENTRY != 0 {
         return Err(Malformed { at: JOINLIST_HEADER, wanted: "whole entries" });
     }
-    let read = |at: usize| Ok((view.u32(at, "a process")?, Name::read(view, at + 8)?));
-    let ats = (0..entries.len() / JOINLIST_ENTRY).map(|i| JOINLIST_HEADER + i * JOINLIST_ENTRY);
-    Ok(Message::JoinList(ats.map(read).collect::<Result<_, Malformed>>()?))
+    let read = |at: usize| Ok((view.u32(at, "a process")?, GroupName::read(view, at + 8)?));
+    let offsets = (0..entries.len() / JOINLIST_ENTRY).map(|i| JOINLIST_HEADER + i * JOINLIST_ENTRY);
+    Ok(Message::JoinList(offsets.map(read).collect::<Result<_, Malformed>>()?))
 }
 
-fn whole<'a>(view: &View<'a>) -> Result<Sent<'a>, Malformed> {
-    let len = usize::try_from(view.u32(152, "a length")?).unwrap_or(usize::MAX);
-    let bytes = view.raw(184, len, "a message")?;
+fn decode_mcast<'a>(view: &View<'a>) -> Result<Multicast<'a>, Malformed> {
+    let len = view.count(152, "a length")?;
+    let payload = view.raw(184, len, "a message")?;
     let pid = view.u32(160, "a process")?;
-    Ok(Sent { group: Name::read(view, 16)?, pid, bytes, part: None })
+    Ok(Multicast { group: GroupName::read(view, 16)?, pid, payload, fragment: None })
 }
 
-fn part<'a>(view: &View<'a>) -> Result<Sent<'a>, Malformed> {
-    let len = usize::try_from(view.u32(160, "a length")?).unwrap_or(usize::MAX);
-    let bytes = view.raw(200, len, "a part of a message")?;
-    let part = Part { whole_len: view.u32(152, "a length")?, kind: view.u32(176, "a kind")? };
+fn decode_partial_mcast<'a>(view: &View<'a>) -> Result<Multicast<'a>, Malformed> {
+    let len = view.count(160, "a length")?;
+    let payload = view.raw(200, len, "a part of a message")?;
+    let fragment = Fragment {
+        total_len: view.u32(152, "a length")?,
+        kind: FragmentKind(view.u32(176, "a kind")?),
+    };
     let pid = view.u32(168, "a process")?;
-    Ok(Sent { group: Name::read(view, 16)?, pid, bytes, part: Some(part) })
+    Ok(Multicast { group: GroupName::read(view, 16)?, pid, payload, fragment: Some(fragment) })
 }
 
-fn down_list(view: &View<'_>) -> Result<Message, Malformed> {
-    let count = usize::try_from(view.u32(24, "a number of nodes")?).unwrap_or(usize::MAX);
+fn decode_down_list(view: &View<'_>) -> Result<Message, Malformed> {
+    let count = view.count(24, "a number of nodes")?;
     if count > NODES_MAX {
         return Err(Malformed { at: 24, wanted: "at most 384 nodes" });
     }
-    let left = (0..count).map(|i| Ok(Node(view.u32(32 + 4 * i, "a node")?)));
-    let left = left.collect::<Result<_, Malformed>>()?;
+    let left = view.nodes(32, count)?;
     Ok(Message::DownList { old_members: view.u32(16, "a number of nodes")?, left })
 }
 
-fn encode_process(number: u16, group: &Name, pid: u32, reason: u32) -> Vec<u8> {
+fn encode_process(number: u16, group: &GroupName, pid: u32, reason: u32) -> Vec<u8> {
     let layout = Layout::message(Service::CPG.message_id(number), 168);
     group.write(layout, 16).u32(152, pid).u32(160, reason).finish()
 }
 
-fn encode_join_list(entries: &[(u32, Name)]) -> Vec<u8> {
+fn encode_join_list(entries: &[(u32, GroupName)]) -> Vec<u8> {
     let size = JOINLIST_HEADER + entries.len() * JOINLIST_ENTRY;
     let layout = Layout::message(Service::CPG.message_id(JOINLIST), size);
-    let write = |layout: Layout, (i, (pid, group)): (usize, &(u32, Name))| {
+    let write = |layout: Layout, (i, (pid, group)): (usize, &(u32, GroupName))| {
         let at = JOINLIST_HEADER + i * JOINLIST_ENTRY;
         group.write(layout.u32(at, *pid), at + 8)
     };
@@ -232,22 +184,22 @@ fn encode_join_list(entries: &[(u32, Name)]) -> Vec<u8> {
 }
 
 fn encode_mcast(
-    group: &Name,
+    group: &GroupName,
     pid: u32,
-    bytes: &[u8],
-    part: Option<&Part>,
+    payload: &[u8],
+    fragment: Option<&Fragment>,
     (me, source): (Node, Conn),
 ) -> Vec<u8> {
-    let layout = match part {
+    let layout = match fragment {
         None => {
             let layout = Layout::message(Service::CPG.message_id(MCAST), 184);
-            layout.count(152, bytes.len()).u32(160, pid).u32(168, me.0).u64(176, source.0)
+            layout.count(152, payload.len()).u32(160, pid).u32(168, me.0).u64(176, source.0)
         }
-        Some(part) => {
+        Some(fragment) => {
             let layout = Layout::message(Service::CPG.message_id(PARTIAL_MCAST), 200);
-            let layout = layout.u32(152, part.whole_len).count(160, bytes.len());
-            layout.u32(168, pid).u32(176, part.kind).u32(184, me.0).u64(192, source.0)
+            let layout = layout.u32(152, fragment.total_len).count(160, payload.len());
+            layout.u32(168, pid).u32(176, fragment.kind.0).u32(184, me.0).u64(192, source.0)
         }
     };
-    group.write(layout.before(bytes.len()), 16).then(bytes).finish()
+    group.write(layout.reserve(payload.len()), 16).append(payload).finish()
 }

@@ -1,16 +1,17 @@
-//! Closed process groups.
+//! Closed process groups (CPG).
 //!
-//! Processes join groups by name, send to the group of their connection, and
-//! are told, in one order on all nodes, of messages and of who joins and leaves.
-//! Every node keeps the list of all processes of all groups; a new ring makes
-//! the lists equal again: nodes that have not come along are gone with their
-//! processes, then each node lists its own.
+//! A process joins a group by name, and can then send to it. All members receive the group's
+//! messages and membership changes in the same order.
 //!
-//! `docs/spec/cpg.md` numbers the requirements. Source of the behaviour:
-//! `cpg_overview(3)` and following, and Corosync 3.1.7 where these are silent.
+//! Every node keeps a list of the processes of all groups. A synchronization makes those lists
+//! equal again: it removes the processes of the nodes that were lost, and each node lists its own.
+//!
+//! `docs/spec/cpg.md` has the requirements. The behaviour follows `cpg_overview(3)` and the pages
+//! that it lists, and Corosync 3.1.7 where they are silent.
 
-mod notify;
+mod client;
 mod message;
+mod notify;
 mod requests;
 mod sync;
 #[cfg(test)]
@@ -18,20 +19,19 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use corosync_proto::{Output, mcast};
+use corosync_proto::Output;
+use corosync_proto::cpg::{Delivery, GroupName, Member, Reason};
 use sansio::cluster::{Node, RingId};
 use sansio::edge::{Conn, Level};
 
-use notify::{Client, State};
-use message::Sent;
-pub use message::{Message, Part, Reason};
-pub use corosync_proto::cpg::{NAME_LEN, NAME_MAX, Name};
-pub use requests::{ALL_GROUPS_REQUESTS, flow_controlled};
+use client::{Client, State};
+pub use message::Message;
+use message::Multicast;
+pub(crate) use requests::is_flow_controlled;
 
-/// The service's name in the log.
-const PART: &str = "CPG";
+pub(crate) const SUBSYSTEM: &str = "CPG";
 
-/// The planted mistakes of `docs/spec/cpg.md`.
+/// The mutants of `docs/spec/cpg.md`.
 pub const MUTANTS: &[&str] = &[
     "CPG-1/remove",
     "CPG-1/weaken",
@@ -43,50 +43,45 @@ pub const MUTANTS: &[&str] = &[
     "CPG-4/weaken",
 ];
 
-/// A process in a group.
+/// A process's membership of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Process {
-    /// Its node.
     pub node: Node,
-    /// Its number there.
     pub pid: u32,
-    /// The group.
-    pub group: Name,
+    pub group: GroupName,
 }
 
-/// A process that joined or left, as clients are told.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Change {
-    pub(crate) node: Node,
-    pub(crate) pid: u32,
-    pub(crate) reason: u32,
+impl Process {
+    /// The entry for this process in a list of current members.
+    fn to_member(&self) -> Member {
+        Member { node: self.node, pid: self.pid, reason: 0 }
+    }
 }
 
-/// The service of one node.
+/// The CPG service of one node.
 #[derive(Clone, Debug)]
 pub struct Cpg {
     me: Node,
     clients: BTreeMap<Conn, Client>,
-    /// By node, then process; one process can be in several groups.
+    /// Sorted by node and PID. A process has one entry for each of its groups.
     processes: Vec<Process>,
-    /// Members of the ring that is being synchronized, and its identity.
+    /// The members and the ID of the newest ring, which may still be synchronizing.
     members: BTreeSet<Node>,
     ring: RingId,
-    /// Members of the ring that was synchronized last.
+    /// The members of the last synchronized ring.
     old_members: BTreeSet<Node>,
-    /// Members of that ring that have not come along.
+    /// The members of that ring that did not come directly into the newest one.
     lost: BTreeSet<Node>,
-    /// What members have listed in this synchronization, in order of delivery.
+    /// The processes that the members have listed in this synchronization, in delivery order.
     listed: Vec<Process>,
-    /// What has left since this synchronization began; None outside of one.
-    ended: Option<Vec<Process>>,
+    /// [CPG-8] The processes that have left during this synchronization. `None` at other times.
+    departed: Option<Vec<Process>>,
     next_iteration: u64,
     dropped: u64,
     out: VecDeque<Output>,
 }
 
 impl Cpg {
-    /// The service of a node that is in no ring yet.
     pub fn new(me: Node) -> Self {
         Self {
             me,
@@ -97,67 +92,65 @@ impl Cpg {
             old_members: BTreeSet::new(),
             lost: BTreeSet::new(),
             listed: Vec::new(),
-            ended: None,
+            departed: None,
             next_iteration: 1,
             dropped: 0,
             out: VecDeque::new(),
         }
     }
 
-    /// All processes of all groups, by node and process.
+    /// The processes of all groups, sorted by node and PID.
     pub fn processes(&self) -> &[Process] {
         &self.processes
     }
 
-    /// How many messages were malformed.
+    /// The number of ring messages that were dropped as malformed.
     pub fn dropped(&self) -> u64 {
         self.dropped
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
 
-    /// A message of this service was delivered.
+    /// Handles a ring message.
     pub fn deliver(&mut self, from: Node, bytes: &[u8]) {
-        if let Ok(Some(sent)) = Sent::decode(bytes) {
-            let Sent { group, pid, bytes, part } = sent;
-            return self.tell_message(&group, (from, pid), bytes, part.as_ref());
+        if let Ok(Some(Multicast { group, pid, payload, fragment })) = Multicast::decode(bytes) {
+            return self.deliver_to_group(&group, &Delivery { node: from, pid, payload, fragment });
         }
         match Message::decode(bytes) {
             Ok(Message::Join { group, pid }) => {
                 let process = Process { node: from, pid, group };
-                if let Some(ended) = &mut self.ended {
-                    ended.retain(|ended| *ended != process);
+                if let Some(departed) = &mut self.departed {
+                    departed.retain(|departed| *departed != process);
                 }
                 if self.add(process.clone()) {
-                    let change = Change { node: from, pid, reason: Reason::Join.number() };
-                    self.tell_change(&process.group, &[change], &[]);
+                    let change = Member { node: from, pid, reason: Reason::Join.code() };
+                    self.notify_change(&process.group, &[change], &[]);
                 }
             }
             Ok(Message::Leave { group, pid, reason }) => {
-                self.leave(&Process { node: from, pid, group }, reason);
+                self.remove(&Process { node: from, pid, group }, reason);
             }
-            Ok(Message::JoinList(entries)) => self.list(from, entries),
-            // The first was told above.
+            Ok(Message::JoinList(entries)) => self.on_join_list(from, entries),
+            // Multicasts were handled above, and each node computes its own list of lost nodes.
             Ok(Message::Mcast { .. } | Message::DownList { .. } | Message::DownListOld) => {}
-            Err(why) => {
+            Err(error) => {
                 self.dropped += 1;
-                self.log(Level::Warning, format!("Dropping a cpg message from {from}: {why}"));
+                self.log(Level::Warning, format!("Dropping a cpg message from {from}: {error}"));
             }
         }
     }
 
     fn send(&mut self, message: &Message, source: Conn) {
-        self.out.push_back(mcast(message.encode(self.me, source)));
+        self.out.push_back(Output::agreed(message.encode(self.me, source)));
     }
 
     fn log(&mut self, level: Level, text: String) {
-        self.out.push_back(Output::Log { part: PART, level, text });
+        self.out.push_back(Output::Log { part: SUBSYSTEM, level, text });
     }
 
-    /// False: it is there already.
+    /// Returns `false` if the process is already in the group.
     fn add(&mut self, process: Process) -> bool {
         if self.processes.contains(&process) {
             return false;
@@ -165,26 +158,31 @@ impl Cpg {
         let key = |p: &Process| (p.node, p.pid);
         let at = self.processes.partition_point(|p| key(p) <= key(&process));
         self.processes.insert(at, process);
+        debug_assert!(self.processes.is_sorted_by_key(key));
         true
     }
 
-    /// The clients are told even of a process that nobody knew, as its node
-    /// says that it was there. Before or behind its node's list, a process that
-    /// leaves during a synchronization is not there any more [CPG-8].
-    fn leave(&mut self, process: &Process, reason: u32) {
+    /// Removes a process. The clients are notified even if it was unknown here, because its own
+    /// node reports that it was a member.
+    ///
+    /// [CPG-8] A process that leaves during a synchronization stays out, whether its node's list is
+    /// delivered before or after the leave.
+    fn remove(&mut self, process: &Process, reason: u32) {
         self.processes.retain(|p| p != process);
         self.listed.retain(|p| p != process);
-        if let Some(ended) = self.ended.as_mut().filter(|ended| !ended.contains(process)) {
-            ended.push(process.clone());
+        if let Some(departed) =
+            self.departed.as_mut().filter(|departed| !departed.contains(process))
+        {
+            departed.push(process.clone());
         }
-        let change = Change { node: process.node, pid: process.pid, reason };
-        self.tell_change(&process.group, &[], &[change]);
-        self.left_here(process, reason);
+        let change = Member { node: process.node, pid: process.pid, reason };
+        self.notify_change(&process.group, &[], &[change]);
+        self.release_client(process, reason);
     }
 
-    /// A client whose own leave was delivered is free to join again [CPG-9].
-    fn left_here(&mut self, process: &Process, reason: u32) {
-        if process.node != self.me || reason != Reason::Leave.number() {
+    /// [CPG-9] A local client whose own leave has been delivered may join a group again.
+    fn release_client(&mut self, process: &Process, reason: u32) {
+        if process.node != self.me || reason != Reason::Leave.code() {
             return;
         }
         for client in self.clients.values_mut() {
@@ -195,8 +193,9 @@ impl Cpg {
         }
     }
 
-    /// [CPG-2] A message counts only from a node that has a process in the group.
-    fn knows(&self, node: Node, group: &Name) -> bool {
+    /// [CPG-2] A message is delivered only if the sending node has a process in the group.
+    /// Otherwise clients would get messages from a node that their membership events do not show.
+    fn has_process_in(&self, node: Node, group: &GroupName) -> bool {
         if sansio::mutant::active("CPG-2/remove") {
             return true;
         }

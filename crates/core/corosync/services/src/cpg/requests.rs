@@ -1,47 +1,21 @@
-//! Requests of local clients.
+//! Handles the connections and requests of CPG's local clients.
 
 use std::collections::VecDeque;
 
-use corosync_proto::{Layout, NODES_MAX, Status, View, mcast, response};
+use corosync_proto::cpg::{
+    Ack, Fragment, FragmentKind, GroupName, IterationEntry, IterationHandle, IterationScope,
+    JoinFlags, LocalNodeReply, MembershipReply, Reason, Request, RequestError, RequestId,
+};
+use corosync_proto::{Output, Status, error_reply};
+use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Frame, Level};
-use sansio::wire::Malformed;
 
-use crate::cpg::notify::State;
-use crate::cpg::message::{Message, Part, Reason, Sent};
-use corosync_proto::cpg::Name;
-use crate::cpg::{Cpg, Process};
+use super::{Client, Cpg, Message, Multicast, Process, State};
 
-const JOIN: i32 = 0;
-const LEAVE: i32 = 1;
-const MCAST: i32 = 2;
-const MEMBERSHIP: i32 = 3;
-const LOCAL_GET: i32 = 4;
-const ITERATION_INITIALIZE: i32 = 5;
-const ITERATION_NEXT: i32 = 6;
-const ITERATION_FINALIZE: i32 = 7;
-const FINALIZE: i32 = 8;
-const ZERO_COPY_ALLOC: i32 = 9;
-const ZERO_COPY_FREE: i32 = 10;
-const ZERO_COPY_EXECUTE: i32 = 11;
-const PARTIAL_MCAST: i32 = 12;
+/// The limit for the open iterations of one connection. A client with more is leaking them.
+const MAX_ITERATIONS: usize = 256;
 
-const JOIN_ANSWER: i32 = 0;
-const LEAVE_ANSWER: i32 = 1;
-const MCAST_ANSWER: i32 = 2;
-const MEMBERSHIP_ANSWER: i32 = 3;
-const LOCAL_GET_ANSWER: i32 = 7;
-const ITERATION_INITIALIZE_ANSWER: i32 = 9;
-const ITERATION_NEXT_ANSWER: i32 = 10;
-const ITERATION_FINALIZE_ANSWER: i32 = 11;
-const FINALIZE_ANSWER: i32 = 12;
-const PARTIAL_SEND_ANSWER: i32 = 18;
-
-const NAMES_ONLY: u32 = 1;
-const ONE_GROUP: u32 = 2;
-const FIRST_PART: u32 = 1;
-/// More open iterations of one client are a mistake of it.
-const ITERATIONS_MAX: usize = 256;
-
+/// [CPG-13] The groups that a restricted client may not join.
 const PACEMAKER_GROUPS: [&str; 7] = [
     "attrd",
     "cib",
@@ -52,70 +26,106 @@ const PACEMAKER_GROUPS: [&str; 7] = [
     corosync_proto::IDLE_GROUP,
 ];
 
-/// How many requests there are; higher ids do not exist.
-pub const ALL_GROUPS_REQUESTS: i32 = 13;
-
-/// Whether a request waits for the end of a synchronization.
-pub fn flow_controlled(id: i32) -> bool {
-    !(MEMBERSHIP..=ITERATION_FINALIZE).contains(&id)
+/// Whether a request is held back while the ring synchronizes or its queue is full.
+pub(crate) fn is_flow_controlled(id: RequestId) -> bool {
+    use RequestId::{IterationFinalize, IterationInit, IterationNext, LocalNode, Membership};
+    !matches!(id, Membership | LocalNode | IterationInit | IterationNext | IterationFinalize)
 }
 
 impl Cpg {
-    /// Serves a request.
+    pub fn accepted(&mut self, conn: Conn) {
+        self.clients.insert(conn, Client::new());
+    }
+
+    /// [CPG-13] Keeps a client out of Pacemaker's groups, whose messages bypass the CIB's ACLs.
+    pub fn restrict(&mut self, conn: Conn) {
+        if let Some(client) = self.clients.get_mut(&conn) {
+            client.is_restricted = true;
+        }
+    }
+
+    /// [CPG-6] A client that disconnects without a leave is reported to its group as PROCDOWN.
+    pub fn closed(&mut self, conn: Conn) {
+        let Some(client) = self.clients.remove(&conn) else { return };
+        let Some(group) = client.group.filter(|_| client.state != State::Leaving) else { return };
+        self.send(
+            &Message::Leave { group, pid: client.pid, reason: Reason::ProcDown.code() },
+            conn,
+        );
+    }
+
     pub fn request(&mut self, conn: Conn, frame: &Frame) {
         if frame.channel != Channel::Request || !self.clients.contains_key(&conn) {
             return;
         }
-        let view = View::request(&frame.body);
-        let served = self.serve(conn, frame.id, &view);
-        if let Err(why) = served {
-            self.log(
-                Level::Warning,
-                format!("Invalid request {} from a cpg client: {why}", frame.id),
-            );
-            if frame.id != MCAST {
-                self.answer(conn, 0, Status::InvalidParam);
+        let id = RequestId::from_code(frame.id);
+        let reply = match id.map(|id| Request::decode(id, &frame.body)) {
+            Some(Ok(request)) => self.execute(conn, request),
+            Some(Err(RequestError::NameTooLong)) => Some(Ack::Join.encode(Status::NameTooLong)),
+            Some(Err(RequestError::Malformed(error))) => {
+                let text = format!("Invalid request {} from a cpg client: {error}", frame.id);
+                self.log(Level::Warning, text);
+                // [CPG-7] The client would take a reply to a multicast for that of its next
+                // request.
+                (id != Some(RequestId::Mcast)).then(|| error_reply(Status::InvalidParam))
             }
-        }
-    }
-
-    fn serve(&mut self, conn: Conn, id: i32, view: &View<'_>) -> Result<(), Malformed> {
-        match id {
-            JOIN => self.join(conn, view)?,
-            LEAVE => self.ask_leave(conn, view)?,
-            MCAST => self.mcast(conn, view)?,
-            PARTIAL_MCAST => self.partial_mcast(conn, view)?,
-            MEMBERSHIP => self.membership(conn, view)?,
-            LOCAL_GET => self.local_get(conn),
-            ITERATION_INITIALIZE => self.iteration_initialize(conn, view)?,
-            ITERATION_NEXT => self.iteration_next(conn, view)?,
-            ITERATION_FINALIZE => self.iteration_finalize(conn, view)?,
-            FINALIZE => self.finalize(conn),
-            ZERO_COPY_EXECUTE => self.zero_copy_mcast(conn, view)?,
-            // Buffers are files, so these get here only under a driver that has no buffers.
-            ZERO_COPY_ALLOC | ZERO_COPY_FREE => self.answer(conn, 0, Status::NotSupported),
-            _ => self.answer(conn, 0, Status::InvalidParam),
-        }
-        Ok(())
-    }
-
-    fn answer(&mut self, conn: Conn, id: i32, status: Status) {
-        self.out.push_back(response(conn, id, status, Vec::new()));
-    }
-
-    fn join(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        let (pid, flags) = (view.u32(152, "a process")?, view.u32(160, "flags")?);
-        let status = match Name::read(view, 16) {
-            Ok(group) => self.try_join(conn, group, pid, flags),
-            Err(_) => Status::NameTooLong,
+            None => Some(error_reply(Status::InvalidParam)),
         };
-        self.answer(conn, JOIN_ANSWER, status);
-        Ok(())
+        self.out.extend(reply.map(|frame| Output::Frame { conn, frame }));
     }
 
-    /// The same process is in the same group only once, also while its leave
-    /// is under way.
-    fn try_join(&mut self, conn: Conn, group: Name, pid: u32, flags: u32) -> Status {
+    /// Returns the reply, if the request has one.
+    fn execute(&mut self, conn: Conn, request: Request<'_>) -> Option<Frame> {
+        Some(match request {
+            Request::Join { group, pid, flags } => {
+                Ack::Join.encode(self.join(conn, group, pid, flags))
+            }
+            Request::Leave { group, pid } => Ack::Leave.encode(self.leave(conn, group, pid)?),
+            Request::Mcast { payload, .. } => {
+                if self.multicast(conn, payload, None) != Status::Ok {
+                    let text = "Dropping a cpg message: the client has not joined a group";
+                    self.log(Level::Error, text.into());
+                }
+                return None;
+            }
+            // [CPG-11] Unlike an ordinary multicast, this one has a reply.
+            Request::ZeroCopyMcast { payload, .. } => {
+                Ack::ZeroCopyMcast.encode(self.multicast(conn, payload, None))
+            }
+            Request::PartialMcast { fragment, payload, .. } => {
+                Ack::PartialMcast.encode(self.multicast_fragment(conn, payload, fragment)?)
+            }
+            Request::Membership { group } => {
+                let members = self.processes.iter().filter(|process| process.group == group);
+                MembershipReply { members: members.map(Process::to_member).collect() }.encode()
+            }
+            Request::LocalNode => LocalNodeReply(self.me).encode(),
+            Request::IterationInit(scope) => self.start_iteration(conn, &scope)?,
+            Request::IterationNext { handle } => {
+                let entries = self.clients.get_mut(&conn)?.iterations.get_mut(&handle);
+                match entries.map(VecDeque::pop_front) {
+                    None => IterationEntry::error(Status::Library),
+                    Some(None) => IterationEntry::error(Status::NoSections),
+                    Some(Some(entry)) => entry.encode(),
+                }
+            }
+            Request::IterationFinalize { handle } => {
+                let was_open = self.clients.get_mut(&conn)?.iterations.remove(&handle).is_some();
+                Ack::IterationFinalize.encode(if was_open { Status::Ok } else { Status::Library })
+            }
+            Request::Finalize => {
+                self.clients.get_mut(&conn)?.is_finalized = true;
+                Ack::Finalize.encode(Status::Ok)
+            }
+            // The buffers are files, so the driver handles these requests. They arrive here only
+            // under a driver without zero-copy support.
+            Request::ZeroCopyAlloc | Request::ZeroCopyFree => error_reply(Status::NotSupported),
+        })
+    }
+
+    /// A process can be in a group only once, and that includes the time until its leave is
+    /// delivered.
+    fn join(&mut self, conn: Conn, group: GroupName, pid: u32, flags: JoinFlags) -> Status {
         let name = group.bytes().strip_suffix(b"\0").unwrap_or(group.bytes());
         if self.clients.get(&conn).is_some_and(|client| client.is_restricted)
             && PACEMAKER_GROUPS.iter().any(|reserved| reserved.as_bytes() == name)
@@ -126,10 +136,11 @@ impl Cpg {
             self.log(Level::Warning, text);
             return Status::Access;
         }
-        let mut open = self.clients.values().filter(|client| !client.finalized);
+        let mut open = self.clients.values().filter(|client| !client.is_finalized);
         if open.any(|client| client.pid == pid && client.is_in(&group)) {
             return Status::Exist;
         }
+        // The process is still listed for an earlier connection, which has closed or finalized.
         let process = Process { node: self.me, pid, group: group.clone() };
         if self.processes.contains(&process) {
             return Status::TryAgain;
@@ -148,174 +159,87 @@ impl Cpg {
         }
     }
 
-    fn ask_leave(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        let group = Name::read(view, 16)?;
-        let pid = view.u32(152, "a process")?;
-        let Some(client) = self.clients.get_mut(&conn) else { return Ok(()) };
-        let status = match client.state {
+    fn leave(&mut self, conn: Conn, group: GroupName, pid: u32) -> Option<Status> {
+        let client = self.clients.get_mut(&conn)?;
+        Some(match client.state {
             State::Unjoined | State::Leaving => Status::NotExist,
             State::Joining => Status::Busy,
             State::Joined if client.pid != pid || !client.is_in(&group) => Status::NotExist,
             State::Joined => {
                 client.state = State::Leaving;
-                let reason = Reason::Leave.number();
-                self.send(&Message::Leave { group, pid, reason }, conn);
+                self.send(&Message::Leave { group, pid, reason: Reason::Leave.code() }, conn);
                 Status::Ok
             }
-        };
-        self.answer(conn, LEAVE_ANSWER, status);
-        Ok(())
+        })
     }
 
-    /// [CPG-4] Only members of a group send to it, and only to their own.
-    fn may_send(&self, conn: Conn) -> Option<(Name, u32)> {
+    /// [CPG-4] Only a connection that has joined or is joining may send, and only to its own group.
+    /// Its messages are then ordered between its join and its leave, so receivers never see one
+    /// from a process that is not a member. Returns the connection's group and PID.
+    fn may_send(&self, conn: Conn) -> Option<(GroupName, u32)> {
         let client = self.clients.get(&conn)?;
-        let member = matches!(client.state, State::Joining | State::Joined);
-        let member = member || sansio::mutant::active("CPG-4/remove");
-        let leaving = client.state == State::Leaving && sansio::mutant::active("CPG-4/weaken");
+        let is_member = matches!(client.state, State::Joining | State::Joined);
+        let is_member = is_member || sansio::mutant::active("CPG-4/remove");
+        let is_weakened = client.state == State::Leaving && sansio::mutant::active("CPG-4/weaken");
         let group = client.group.clone()?;
-        (member || leaving).then_some((group, client.pid))
+        (is_member || is_weakened).then_some((group, client.pid))
     }
 
-    fn mcast(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        if self.try_mcast(conn, view)? != Status::Ok {
-            self.log(
-                Level::Error,
-                "Dropping a cpg message: the client has not joined a group".into(),
-            );
+    fn multicast(&mut self, conn: Conn, payload: &[u8], fragment: Option<Fragment>) -> Status {
+        let Some((group, pid)) = self.may_send(conn) else { return Status::NotExist };
+        let multicast = Multicast { group, pid, payload, fragment };
+        self.out.push_back(Output::agreed(multicast.encode(self.me, conn)));
+        Status::Ok
+    }
+
+    /// [CPG-10] Refuses a fragment if the group has changed since the first one, because a new
+    /// member would have only part of the message. The client then starts again.
+    fn multicast_fragment(
+        &mut self,
+        conn: Conn,
+        payload: &[u8],
+        fragment: Fragment,
+    ) -> Option<Status> {
+        let client = self.clients.get_mut(&conn)?;
+        if fragment.kind == FragmentKind::FIRST {
+            client.changes_at_first_fragment = client.changes;
         }
-        Ok(())
-    }
-
-    /// The driver has replaced the request's body with a copy of the client's buffer, which is
-    /// laid out like an ordinary multicast. Unlike that one, it is answered [CPG-11].
-    fn zero_copy_mcast(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        let status = self.try_mcast(conn, view)?;
-        self.answer(conn, MCAST_ANSWER, status);
-        Ok(())
-    }
-
-    fn try_mcast(&mut self, conn: Conn, view: &View<'_>) -> Result<Status, Malformed> {
-        let len = usize::try_from(view.u32(32, "a length")?).unwrap_or(usize::MAX);
-        let bytes = view.raw(40, len, "a message")?;
-        let Some((group, pid)) = self.may_send(conn) else { return Ok(Status::NotExist) };
-        let sent = Sent { group, pid, bytes, part: None };
-        self.out.push_back(mcast(sent.encode(self.me, conn)));
-        Ok(Status::Ok)
-    }
-
-    fn partial_mcast(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        let len = usize::try_from(view.u32(40, "a length")?).unwrap_or(usize::MAX);
-        let bytes = view.raw(56, len, "a part of a message")?;
-        let part = Part { whole_len: view.u32(32, "a length")?, kind: view.u32(48, "a kind")? };
-        let Some(client) = self.clients.get_mut(&conn) else { return Ok(()) };
-        if part.kind == FIRST_PART {
-            client.changes_at_first_part = client.changes;
+        if client.changes != client.changes_at_first_fragment {
+            return Some(Status::Interrupt);
         }
-        let interrupted = client.changes != client.changes_at_first_part;
-        let status = match self.may_send(conn) {
-            _ if interrupted => Status::Interrupt,
-            None => Status::NotExist,
-            Some((group, pid)) => {
-                let sent = Sent { group, pid, bytes, part: Some(part) };
-                self.out.push_back(mcast(sent.encode(self.me, conn)));
-                Status::Ok
-            }
-        };
-        self.answer(conn, PARTIAL_SEND_ANSWER, status);
-        Ok(())
+        Some(self.multicast(conn, payload, Some(fragment)))
     }
 
-    fn membership(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        let group = Name::read(view, 16)?;
-        let members = self.processes.iter().filter(|process| process.group == group);
-        let members: Vec<_> = members.take(NODES_MAX).collect();
-        let write = |layout: Layout, (i, process): (usize, &&Process)| {
-            layout.u32(32 + 24 * i, process.node.0).u32(40 + 24 * i, process.pid)
-        };
-        let layout = Layout::response(9248).count(24, members.len());
-        let body = members.iter().enumerate().fold(layout, write).finish();
-        self.out.push_back(response(conn, MEMBERSHIP_ANSWER, Status::Ok, body));
-        Ok(())
-    }
-
-    fn local_get(&mut self, conn: Conn) {
-        let body = Layout::response(32).u32(24, self.me.0).finish();
-        self.out.push_back(response(conn, LOCAL_GET_ANSWER, Status::Ok, body));
-    }
-
-    fn iteration_initialize(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        let kind = view.u32(152, "a kind")?;
-        // Only then does the library fill the name in.
-        let group = if kind == ONE_GROUP { Name::read(view, 16)? } else { Name::default() };
-        let items = self.iterated(kind, &group);
-        let Some(client) = self.clients.get_mut(&conn) else { return Ok(()) };
-        let (status, handle) = if client.iterations.len() < ITERATIONS_MAX {
-            let handle = self.next_iteration;
-            self.next_iteration += 1;
-            client.iterations.insert(handle, items);
-            (Status::Ok, handle)
-        } else {
+    fn start_iteration(&mut self, conn: Conn, scope: &IterationScope) -> Option<Frame> {
+        let entries = self.snapshot(scope);
+        let client = self.clients.get_mut(&conn)?;
+        if client.iterations.len() >= MAX_ITERATIONS {
             let text =
-                format!("Refusing a cpg iteration: the limit is {ITERATIONS_MAX} per connection");
+                format!("Refusing a cpg iteration: the limit is {MAX_ITERATIONS} per connection");
             self.log(Level::Warning, text);
-            (Status::NoResources, 0)
-        };
-        let body = Layout::response(32).u64(24, handle).finish();
-        self.out.push_back(response(conn, ITERATION_INITIALIZE_ANSWER, status, body));
-        Ok(())
-    }
-
-    /// Processes of one group together; groups and, within one, processes in
-    /// the order that tools print: a new group in front, its later processes
-    /// behind the first.
-    fn iterated(&self, kind: u32, group: &Name) -> VecDeque<Process> {
-        let mut items: VecDeque<Process> = VecDeque::new();
-        for process in &self.processes {
-            let first = items.iter().position(|item| item.group == process.group);
-            let skip = (kind == NAMES_ONLY && first.is_some())
-                || (kind == ONE_GROUP && process.group != *group);
-            if skip {
-                continue;
-            }
-            let mut item = process.clone();
-            if kind == NAMES_ONLY {
-                (item.node.0, item.pid) = (0, 0);
-            }
-            items.insert(first.map_or(0, |first| first + 1), item);
+            return Some(IterationHandle::error(Status::NoResources));
         }
-        items
+        let handle = self.next_iteration;
+        self.next_iteration += 1;
+        client.iterations.insert(handle, entries);
+        Some(IterationHandle(handle).encode())
     }
 
-    fn iteration_next(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        let handle = view.u64(16, "a handle")?;
-        let Some(client) = self.clients.get_mut(&conn) else { return Ok(()) };
-        let layout = Layout::response(168);
-        let (status, layout) = match client.iterations.get_mut(&handle).map(VecDeque::pop_front) {
-            None => (Status::Library, layout),
-            Some(None) => (Status::NoSections, layout),
-            Some(Some(item)) => {
-                let layout = item.group.write(layout, 24);
-                (Status::Ok, layout.u32(160, item.node.0).u32(164, item.pid))
-            }
-        };
-        self.out.push_back(response(conn, ITERATION_NEXT_ANSWER, status, layout.finish()));
-        Ok(())
-    }
-
-    fn iteration_finalize(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        let handle = view.u64(16, "a handle")?;
-        let Some(client) = self.clients.get_mut(&conn) else { return Ok(()) };
-        let known = client.iterations.remove(&handle).is_some();
-        let status = if known { Status::Ok } else { Status::Library };
-        self.answer(conn, ITERATION_FINALIZE_ANSWER, status);
-        Ok(())
-    }
-
-    fn finalize(&mut self, conn: Conn) {
-        if let Some(client) = self.clients.get_mut(&conn) {
-            client.finalized = true;
+    /// Lists the processes by group, in the order that upstream's tools print: a new group goes to
+    /// the front, and each further process goes right after the first of its group.
+    fn snapshot(&self, scope: &IterationScope) -> VecDeque<IterationEntry> {
+        let mut entries: VecDeque<IterationEntry> = VecDeque::new();
+        for Process { node, pid, group } in &self.processes {
+            let first = entries.iter().position(|entry| entry.group == *group);
+            let (node, pid) = match scope {
+                IterationScope::Names if first.is_some() => continue,
+                IterationScope::Names => (Node(0), 0),
+                IterationScope::Group(selected) if selected != group => continue,
+                IterationScope::Group(_) | IterationScope::All => (*node, *pid),
+            };
+            let entry = IterationEntry { group: group.clone(), node, pid };
+            entries.insert(first.map_or(0, |first| first + 1), entry);
         }
-        self.answer(conn, FINALIZE_ANSWER, Status::Ok);
+        entries
     }
 }

@@ -1,21 +1,19 @@
-//! The barrier behind which the services of a new ring synchronize.
+//! The barrier that synchronizes the services of a new ring.
 //!
-//! In a new ring nobody is served before all members know what the others know.
-//! Each member names its services; then, service by service in ascending order,
-//! each says what the others must know and after that a barrier message; when
-//! the barrier messages of all members have been delivered, the service acts on
-//! what it has heard. Another configuration aborts all that.
+//! Clients are not served until all members have exchanged their state. First, each member sends
+//! the list of its services. Then, for each service in ascending order, each member sends that
+//! service's state, followed by a barrier message. When the barrier messages of all members have
+//! been delivered, the service applies the state. Any new configuration aborts the synchronization.
 //!
 //! ```text
-//!  IDLE ──regular──▶ NAMING ──all have named──▶ PROCESS ──processed──▶ BARRIER
-//!    ▲                  ▲                          ▲                      │
-//!    │                  └── any configuration ─────┴── next service ──────┤
-//!    └──────────────────────────── last service ─────────────────────────┘
+//!  Idle ──regular──▶ Listing ──all listed──▶ Processing ──processed──▶ Waiting
+//!    ▲                                           ▲                        │
+//!    │                                           └───── next service ─────┤
+//!    └────────────────────────────────────────────────── last service ────┘
 //! ```
 //!
-//! Messages travel in the group `sync` and carry the ring's identity: those of
-//! an older ring change nothing. Source: behaviour of Corosync 3.1.7 as its
-//! `exec/sync.c` lays the messages out.
+//! The messages use the totem group `sync`. They carry the ring ID, so those of an earlier ring are
+//! dropped. Their layout is that of `exec/sync.c` in Corosync 3.1.7.
 
 #[cfg(test)]
 mod tests;
@@ -26,93 +24,95 @@ use corosync_proto::{Layout, Service, SyncStart, View};
 use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::cluster::{Node, RingId};
 
-/// Message number of a barrier.
+/// The ID of the message that a member sends after it has processed a service.
 pub const BARRIER: i32 = 0;
-/// Message number of a list of services.
+/// The ID of the message that lists a member's services.
 pub const SERVICE_BUILD: i32 = 1;
 
 const BARRIER_LEN: usize = 32;
 const SERVICE_BUILD_LEN: usize = 552;
-const LISTED_MAX: usize = 128;
-/// Highest number of services that there can be.
-const SERVICES_MAX: u16 = 64;
+const MAX_LISTED: usize = 128;
+/// Service numbers are below this limit.
+const MAX_SERVICES: u16 = 64;
 
-/// What the barrier wants done, in this order.
+/// The actions that the barrier requests. They must be executed in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Send this in the group `sync`.
+    /// Multicast this message in the group `sync`.
     Mcast(Vec<u8>),
-    /// Tell every own service, in ascending order, of the new ring.
+    /// Initialize every local service for the new ring, in ascending order.
     Init(SyncStart),
-    /// Let the service say what others must know, then call [`Barrier::processed`].
+    /// Let the service send its state, and then call [`Barrier::processed`].
     Process(Service),
-    /// All members have said theirs.
+    /// The state of all members has been delivered, so the service can apply it.
     Activate(Service),
-    /// The ring has gone while the service was being processed.
+    /// The membership has changed while the service was being processed.
     Abort(Service),
-    /// All services are through.
+    /// All services have been synchronized.
     Completed(RingId),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     Idle,
-    Naming,
+    /// Waiting for every member's list of services.
+    Listing,
+    /// The service is sending its state.
     Processing(Service),
+    /// Waiting for every member's barrier message for this service.
     Waiting(Service),
 }
 
-/// One node's part in the synchronization.
+/// The state of the synchronization on one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Barrier {
-    own: BTreeSet<Service>,
-    /// Own services and those that other members have named.
+    local_services: BTreeSet<Service>,
+    /// The local services, and those that other members have listed.
     services: BTreeSet<Service>,
     phase: Phase,
-    /// None: messages of no ring are ours.
+    /// The ring whose messages are accepted, if any.
     ring: Option<RingId>,
-    /// Each member, and whether its message of this phase has come.
-    heard: BTreeMap<Node, bool>,
-    came_along: BTreeSet<Node>,
+    /// For each member, whether its message for the current phase has been delivered.
+    reported: BTreeMap<Node, bool>,
+    transitional_members: BTreeSet<Node>,
     dropped: u64,
     out: VecDeque<Output>,
 }
 
 impl Barrier {
-    /// The barrier of a node that has these services with something to say.
-    pub fn new(own: impl IntoIterator<Item = Service>) -> Self {
+    /// `local_services` are the services that take part in the synchronization on this node.
+    pub fn new(local_services: impl IntoIterator<Item = Service>) -> Self {
         Self {
-            own: own.into_iter().collect(),
+            local_services: local_services.into_iter().collect(),
             services: BTreeSet::new(),
             phase: Phase::Idle,
             ring: None,
-            heard: BTreeMap::new(),
-            came_along: BTreeSet::new(),
+            reported: BTreeMap::new(),
+            transitional_members: BTreeSet::new(),
             dropped: 0,
             out: VecDeque::new(),
         }
     }
 
-    /// The membership changed. Whatever was under way ends; a regular
-    /// configuration starts anew.
+    /// Aborts a running synchronization. A regular configuration starts a new one.
     pub fn configuration(&mut self, configuration: &Configuration) {
         self.abort();
         match configuration.kind {
             ConfigurationKind::Transitional => {
-                self.came_along.clone_from(&configuration.members);
+                self.transitional_members.clone_from(&configuration.members);
             }
             ConfigurationKind::Regular => self.start(configuration),
         }
     }
 
-    /// A message of the group `sync` was delivered.
+    /// Handles a message of the group `sync`.
     pub fn deliver(&mut self, from: Node, bytes: &[u8]) {
-        if self.take(from, bytes).is_none() {
+        if self.on_message(from, bytes).is_none() {
             self.dropped += 1;
         }
     }
 
-    /// The service has said what others must know.
+    /// Reports that a service has sent its state, and sends the barrier message for it.
     pub fn processed(&mut self, service: Service) {
         let (Phase::Processing(current), Some(ring)) = (self.phase, self.ring) else { return };
         if current == service {
@@ -122,20 +122,19 @@ impl Barrier {
         }
     }
 
-    /// The service whose turn it is to say something, if it has not finished.
+    /// The service that is in its `Process` step, if any.
     pub fn processing(&self) -> Option<Service> {
         match self.phase {
             Phase::Processing(service) => Some(service),
-            Phase::Idle | Phase::Naming | Phase::Waiting(_) => None,
+            Phase::Idle | Phase::Listing | Phase::Waiting(_) => None,
         }
     }
 
-    /// How many messages were malformed or did not belong where they came.
+    /// The number of messages that were malformed or unexpected.
     pub fn dropped(&self) -> u64 {
         self.dropped
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
@@ -150,42 +149,44 @@ impl Barrier {
 
     fn start(&mut self, configuration: &Configuration) {
         self.ring = Some(configuration.ring);
-        self.phase = Phase::Naming;
-        self.services = self.own.clone();
-        self.heard = configuration.members.iter().map(|node| (*node, false)).collect();
-        self.came_along = &self.came_along & &configuration.members;
-        self.out.push_back(Output::Mcast(service_build(configuration.ring, &self.own)));
+        self.phase = Phase::Listing;
+        self.services = self.local_services.clone();
+        self.reported = configuration.members.iter().map(|node| (*node, false)).collect();
+        self.transitional_members = &self.transitional_members & &configuration.members;
+        self.out.push_back(Output::Mcast(service_build(configuration.ring, &self.local_services)));
         self.out.push_back(Output::Init(SyncStart {
             ring: configuration.ring,
             members: configuration.members.clone(),
-            came_along: self.came_along.clone(),
+            came_along: self.transitional_members.clone(),
         }));
     }
 
-    /// None: the message does not count.
-    fn take(&mut self, from: Node, bytes: &[u8]) -> Option<()> {
+    /// Returns `None` if the message is dropped.
+    fn on_message(&mut self, from: Node, bytes: &[u8]) -> Option<()> {
         let (id, view) = View::message(bytes).ok()?;
         let ring = view.packed_ring(16).ok()?;
-        if self.ring != Some(ring) || !self.heard.contains_key(&from) {
+        if self.ring != Some(ring) || !self.reported.contains_key(&from) {
             return None;
         }
         match (id, self.phase) {
-            (SERVICE_BUILD, Phase::Naming) => {
-                self.services.extend(named(&view)?);
-                if self.all_heard(from) {
-                    self.enter(self.services.first().copied());
+            (SERVICE_BUILD, Phase::Listing) => {
+                self.services.extend(decode_services(&view)?);
+                if self.record_report(from) {
+                    self.start_service(self.services.first().copied());
                 }
                 Some(())
             }
             (BARRIER, Phase::Processing(_)) => {
-                // Its sender is ahead of us, or it is our own and forged.
-                self.all_heard(from);
+                // The sender is ahead of this node, or the message is a forged one of this node's.
+                self.record_report(from);
                 Some(())
             }
             (BARRIER, Phase::Waiting(service)) => {
-                if self.all_heard(from) {
+                if self.record_report(from) {
                     self.out.push_back(Output::Activate(service));
-                    self.enter(self.services.range(Service(service.0 + 1)..).next().copied());
+                    self.start_service(
+                        self.services.range(Service(service.0 + 1)..).next().copied(),
+                    );
                 }
                 Some(())
             }
@@ -193,21 +194,24 @@ impl Barrier {
         }
     }
 
-    fn all_heard(&mut self, from: Node) -> bool {
-        self.heard.insert(from, true);
-        self.heard.values().all(|heard| *heard)
+    /// Records a member's message, and returns whether those of all members have been delivered.
+    fn record_report(&mut self, from: Node) -> bool {
+        self.reported.insert(from, true);
+        self.reported.values().all(|reported| *reported)
     }
 
-    /// Takes up a service, or ends when there is none left.
-    fn enter(&mut self, service: Option<Service>) {
-        self.heard.values_mut().for_each(|heard| *heard = false);
+    /// Starts on a service, or completes the synchronization if there is none left.
+    fn start_service(&mut self, service: Option<Service>) {
+        debug_assert!(self.ring.is_some(), "a synchronization belongs to a ring");
+        debug_assert!(self.reported.values().all(|reported| *reported), "a member is behind");
+        self.reported.values_mut().for_each(|reported| *reported = false);
         let Some(service) = service else {
             self.phase = Phase::Idle;
             self.out.extend(self.ring.map(Output::Completed));
             return;
         };
         self.phase = Phase::Processing(service);
-        if self.own.contains(&service) {
+        if self.local_services.contains(&service) {
             self.out.push_back(Output::Process(service));
         } else {
             self.processed(service);
@@ -215,22 +219,22 @@ impl Barrier {
     }
 }
 
-fn service_build(ring: RingId, own: &BTreeSet<Service>) -> Vec<u8> {
+fn service_build(ring: RingId, local_services: &BTreeSet<Service>) -> Vec<u8> {
     let message = Layout::message(SERVICE_BUILD, SERVICE_BUILD_LEN).packed_ring(16, ring);
-    let list = own.iter().enumerate();
+    let list = local_services.iter().enumerate();
     let write = |m: Layout, (i, service): (usize, &Service)| m.u32(40 + 4 * i, service.0.into());
-    list.fold(message.count(32, own.len()), write).finish()
+    list.fold(message.count(32, local_services.len()), write).finish()
 }
 
-/// The services that a message names; none if one of them cannot exist.
-fn named(view: &View<'_>) -> Option<Vec<Service>> {
-    let count = usize::try_from(view.u32(32, "a number of services").ok()?).ok()?;
-    if count > LISTED_MAX {
+/// Decodes a list of services. Returns `None` if the count or any number is out of range.
+fn decode_services(view: &View<'_>) -> Option<Vec<Service>> {
+    let count = view.count(32, "a number of services").ok()?;
+    if count > MAX_LISTED {
         return None;
     }
     let read = |i: usize| {
         let number = u16::try_from(view.u32(40 + 4 * i, "a service").ok()?).ok()?;
-        (number < SERVICES_MAX).then_some(Service(number))
+        (number < MAX_SERVICES).then_some(Service(number))
     };
     (0..count).map(read).collect()
 }

@@ -1,4 +1,4 @@
-//! When requests are served.
+//! Which requests are held back while the ring synchronizes or is full.
 
 use corosync_proto::{Output, Service};
 use sansio::cluster::Node;
@@ -36,21 +36,21 @@ fn requests_that_send_wait_for_the_ring() {
         (4, Service::VOTEQUORUM, None),
     ] {
         let conn = Conn(conn);
-        let told = outputs(&mut services, Input::Accepted { conn, service });
+        let received = outputs(&mut services, Input::Accepted { conn, service });
         let held: Vec<Output> =
             level.into_iter().map(|level| Output::FlowControl { conn, level }).collect();
-        assert_eq!(told, held, "{service:?}");
+        assert_eq!(received, held, "{service:?}");
     }
-    let mut ask =
+    let mut reply_to =
         |conn, frame| error(&outputs(&mut services, Input::Frame { conn: Conn(conn), frame }));
-    assert_eq!(ask(1, request(0, 152)), Some(6), "cpg join");
-    assert_eq!(ask(1, request(2, 24)), None, "a message has no answer");
-    assert_eq!(ask(1, request(4, 0)), Some(1), "cpg local get");
-    assert_eq!(ask(1, request(13, 0)), Some(7), "no such request");
-    assert_eq!(ask(2, request(3, 8)), Some(6), "cfg shutdown");
-    assert_eq!(ask(2, request(6, 0)), Some(1), "cfg local get");
-    assert_eq!(ask(3, request(0, 0)), Some(1), "quorum");
-    assert_eq!(ask(4, request(0, 8)), Some(1), "votequorum info");
+    assert_eq!(reply_to(1, request(0, 152)), Some(6), "cpg join");
+    assert_eq!(reply_to(1, request(2, 24)), None, "a message has no answer");
+    assert_eq!(reply_to(1, request(4, 0)), Some(1), "cpg local get");
+    assert_eq!(reply_to(1, request(13, 0)), Some(7), "no such request");
+    assert_eq!(reply_to(2, request(3, 8)), Some(6), "cfg shutdown");
+    assert_eq!(reply_to(2, request(6, 0)), Some(1), "cfg local get");
+    assert_eq!(reply_to(3, request(0, 0)), Some(1), "quorum");
+    assert_eq!(reply_to(4, request(0, 8)), Some(1), "votequorum info");
 }
 
 #[test]

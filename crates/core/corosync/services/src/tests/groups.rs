@@ -1,14 +1,18 @@
-//! Process groups over cuts, heals, restarts and aborted synchronizations.
+//! Process groups across partitions, merges, restarts and aborted synchronizations.
+//!
+//! The tests build and read the IPC structures by offset, which checks `corosync-proto`
+//! independently.
 
-use crate::cpg::{Name, Process};
+use crate::cpg::Process;
+use corosync_proto::cpg::GroupName;
 use corosync_proto::{Layout, Service};
 use sansio::Rng;
 use sansio::cluster::Node;
 use sansio::edge::Conn;
 
 use super::equal;
-use crate::Input;
 use super::model::Model;
+use crate::Input;
 
 #[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[
@@ -21,23 +25,23 @@ pub(crate) const SCENARIOS: &[fn()] = &[
 const CONFCHG: i32 = 4;
 const DELIVER: i32 = 5;
 
-fn name(text: &str) -> Name {
-    Name::new(text.as_bytes()).expect("a short name")
+fn name(text: &str) -> GroupName {
+    GroupName::new(text.as_bytes()).expect("a short name")
 }
 
 fn join(model: &mut Model, node: u32, conn: u64, pid: u32, group: &str) {
     model.connect(node, conn, Service::CPG);
-    ask_join(model, node, conn, pid, group);
+    request_join(model, node, conn, pid, group);
 }
 
-fn ask_join(model: &mut Model, node: u32, conn: u64, pid: u32, group: &str) {
-    // A request's offsets lie eight below a response's.
+fn request_join(model: &mut Model, node: u32, conn: u64, pid: u32, group: &str) {
+    // These offsets are those of a response, and so are 8 higher than the request's.
     let body = Layout::response(176).count(24, group.len()).raw(32, group.as_bytes());
     model.request(node, conn, 0, body.u32(160, pid).finish());
 }
 
 fn mcast(model: &mut Model, node: u32, conn: u64, text: &[u8]) {
-    let body = Layout::response(48).count(40, text.len()).then(text).finish();
+    let body = Layout::response(48).count(40, text.len()).append(text).finish();
     model.request(node, conn, 2, body);
 }
 
@@ -45,7 +49,7 @@ fn number(body: &[u8], at: usize) -> u32 {
     u32::from_le_bytes(body[at - 24..at - 20].try_into().expect("four bytes"))
 }
 
-/// Members, who left and who joined: (node, pid, reason) each.
+/// The members, the left and the joined processes, each as (node, PID, reason).
 type Change = [Vec<(u32, u32, u32)>; 3];
 
 fn change(body: &[u8]) -> Change {
@@ -92,8 +96,8 @@ fn joins_are_told_in_one_order() {
     assert_eq!(changes(&mut model, 3, 7), expected[2..]);
 }
 
-/// A driver may have taken a request just before the ring stopped taking any; its
-/// sender waits for no answer.
+/// The driver may have read a multicast just before flow control began, and it has no reply through
+/// which it could be rejected.
 #[test]
 fn a_message_that_comes_just_after_a_new_ring_is_sent_in_it() {
     let mut model = three_joined();
@@ -102,8 +106,8 @@ fn a_message_that_comes_just_after_a_new_ring_is_sent_in_it() {
     assert!(model.services(1).is_synchronizing());
     mcast(&mut model, 1, 7, b"late");
     model.settle();
-    let told = model.events(2, 7).into_iter().filter(|frame| frame.id == DELIVER);
-    assert_eq!(told.count(), 1);
+    let received = model.events(2, 7).into_iter().filter(|frame| frame.id == DELIVER);
+    assert_eq!(received.count(), 1);
 }
 
 #[test]
@@ -141,15 +145,15 @@ fn the_end_of_a_process_is_told() {
     assert_eq!(changes(&mut model, 1, 7), [[members, vec![(2, 20, 5)], vec![]]]);
 }
 
-/// The leave was said while the ring changed, so others never heard it; what a
-/// node lists is the truth, group by group.
+/// A process's leave can be lost in a membership change. Each node's list is then authoritative,
+/// for each group separately.
 #[test]
 fn a_process_that_ends_unheard_is_dropped() {
     let mut model = three_joined();
     join(&mut model, 3, 8, 30, "other");
     model.settle();
     let stale = model.services(1).cpg().processes().to_vec();
-    // Node 1 alone believes in a process that node 3 does not have.
+    // Only node 1 lists this process, which does not exist on node 3.
     let ghost = crate::cpg::Message::Join { group: name("ghost"), pid: 30 };
     let (group, from) = (corosync_proto::Group::Services, Node(3));
     model.input(1, Input::Deliver { group, from, bytes: ghost.encode(from, Conn(0)) });
@@ -158,7 +162,7 @@ fn a_process_that_ends_unheard_is_dropped() {
     assert_eq!(model.services(1).cpg().processes(), stale);
 }
 
-/// The node listed the process, then it ended, then the ring was through.
+/// The process exits after its node has listed it, and before the synchronization completes.
 #[test]
 fn a_process_that_ends_after_it_was_listed_does_not_come_back() {
     for delivered in 0..40 {
@@ -179,31 +183,31 @@ fn only_members_send() {
     let mut model = three_joined();
     model.connect(2, 9, Service::CPG);
     mcast(&mut model, 2, 9, b"stranger");
-    // A leave that is still under way, then a message.
+    // The client sends while its leave is pending.
     let body = Layout::response(168).count(24, 1).raw(32, b"g").u32(160, 30).finish();
     model.request(3, 7, 1, body);
     mcast(&mut model, 3, 7, b"gone");
     model.settle();
-    // A node without a process in the group sends nevertheless.
+    // A node sends although it has no process in the group.
     model.input(3, Input::Closed(Conn(7)));
     join(&mut model, 3, 8, 31, "elsewhere");
     model.settle();
     let forged = crate::cpg::Message::Mcast {
         group: name("g"),
         pid: 30,
-        bytes: b"forged".to_vec(),
-        part: None,
+        payload: b"forged".to_vec(),
+        fragment: None,
     };
     let (group, from) = (corosync_proto::Group::Services, Node(3));
     model.input(1, Input::Deliver { group, from, bytes: forged.encode(from, Conn(0)) });
-    // Before the first join, nothing can be told to anybody.
+    // None of those messages has been delivered.
     let messages = model.events(1, 7).into_iter().filter(|frame| frame.id == DELIVER);
     assert_eq!(messages.count(), 0);
     mcast(&mut model, 2, 7, b"hello");
     model.settle();
-    let told = model.events(1, 7);
-    assert_eq!(told.len(), 1);
-    assert!(told[0].body.ends_with(b"hello"));
+    let received = model.events(1, 7);
+    assert_eq!(received.len(), 1);
+    assert!(received[0].body.ends_with(b"hello"));
 
     let mut lone = crate::cpg::Cpg::new(Node(1));
     lone.accepted(Conn(1));
@@ -226,7 +230,7 @@ fn only_members_send() {
     let leaving = Layout::response(168).count(24, 1).raw(32, b"g").u32(160, 5).finish();
     lone.request(Conn(1), &frame(1, leaving));
     assert_eq!(sent(&mut lone), 1);
-    let message = Layout::response(48).count(40, 1).then(b"x").finish();
+    let message = Layout::response(48).count(40, 1).append(b"x").finish();
     lone.request(Conn(1), &frame(2, message.clone()));
     assert_eq!(sent(&mut lone), 0, "it is leaving");
 }
@@ -243,12 +247,12 @@ fn a_client_that_left_may_join_again() {
     mcast(&mut model, 2, 7, b"not for it");
     model.settle();
     assert_eq!(model.events(1, 7), []);
-    ask_join(&mut model, 1, 7, 10, "h");
+    request_join(&mut model, 1, 7, 10, "h");
     model.settle();
     assert_eq!(changes(&mut model, 1, 7), [[vec![(1, 10, 0)], vec![], vec![(1, 10, 1)]]]);
 }
 
-/// A ring that changes after any number of messages of its synchronization.
+/// The membership changes again after each possible number of synchronization messages.
 #[test]
 fn an_aborted_synchronization_leaves_no_trace() {
     for delivered in 0..60 {
@@ -275,8 +279,8 @@ fn assert_same_lists(model: &Model, nodes: &[u32], count: usize) {
     }
 }
 
-/// Random joins, ends, messages, restarts, cuts and heals: members of a ring
-/// agree, and after a heal the lists hold what is there.
+/// After random joins, exits, restarts, partitions and merges, all nodes list exactly the processes
+/// that exist.
 #[test]
 fn random_histories_end_in_the_truth() {
     for seed in 0..200 {
@@ -296,7 +300,7 @@ fn history(seed: u64) {
         match rng.below(6) {
             0 | 1 => {
                 let pid = 100 + u32::try_from(conn).expect("small");
-                // While a ring synchronizes joins are refused.
+                // Joins are rejected during a synchronization.
                 if !model.services(node).is_synchronizing() {
                     join(&mut model, node, conn, pid, ["a", "b"][usize::from(rng.below(2) == 1)]);
                     here.push((node, conn));
@@ -352,20 +356,20 @@ fn a_zero_copy_message_is_answered_and_sent_only_for_members() {
     model.connect(2, 9, Service::CPG);
     drop(model.events(1, 7));
     for (conn, status) in [(9, corosync_proto::Status::NotExist), (7, corosync_proto::Status::Ok)] {
-        model.request(2, conn, 11, Layout::response(48).count(40, 5).then(b"hello").finish());
-        let answer = model.members[&Node(2)].told[&Conn(conn)].last().expect("an answer");
+        model.request(2, conn, 11, Layout::response(48).count(40, 5).append(b"hello").finish());
+        let answer = model.members[&Node(2)].received[&Conn(conn)].last().expect("an answer");
         assert_eq!((answer.id, answer.error), (2, status.code()));
     }
     model.settle();
-    let told = model.events(1, 7);
-    assert!(told.len() == 1 && told[0].body.ends_with(b"hello"), "{told:?}");
+    let received = model.events(1, 7);
+    assert!(received.len() == 1 && received[0].body.ends_with(b"hello"), "{received:?}");
 }
 
 #[test]
 fn a_node_is_idle_until_its_controller_joins() {
     fn votes(model: &mut Model, node: u32) -> &mut crate::votequorum::VoteQuorum {
         let member = model.members.get_mut(&Node(node)).expect("a node of the model");
-        member.services.votes.as_mut().expect("the model has votes")
+        member.services.votequorum.as_mut().expect("the model has votes")
     }
     let idle = |model: &mut Model| [1, 2, 3].map(|node| votes(model, node).idle_nodes().len());
     let mut model = Model::new(3, equal(3));

@@ -1,4 +1,4 @@
-//! Expected votes that nobody has configured: the most that were ever seen.
+//! [VQ-12], [VQ-13] Without a configured number, the expected votes are the most ever seen.
 
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ fn one_node_alone_never_acts() {
     assert_eq!(model.quorate(), [2, 3]);
 }
 
-/// The hole that is said at each start, and that `expected_votes` closes.
+/// [VQ-14] The risk that the startup warning describes, and that `expected_votes` removes.
 #[test]
 fn halves_that_have_never_met_both_act() {
     let mut model = Model::new(4, unconfigured());
@@ -103,7 +103,7 @@ fn an_administrator_lowers_it_and_nobody_else() {
     }
     model.become_rings(&[&[1, 2, 3]]);
     assert_eq!(model.quorate(), [1, 2, 3], "all three are all");
-    // One that was away has not been told.
+    // A node that was absent still has the higher number.
     model.become_rings(&[&[1, 2, 3, 4]]);
     assert_eq!(stored(&model, 1), Some(5));
     set_expected(&mut model, 2, 4);
@@ -129,8 +129,7 @@ fn nobody_acts_before_the_disk_has_it() {
     assert_eq!(stored, [Some(3); 3]);
 }
 
-/// Who acts goes on acting while it writes that there are more; who came does
-/// not act before it has written it.
+/// A quorate node stays quorate while it writes a higher number. A newcomer waits for its write.
 #[test]
 fn a_growing_cluster_goes_on() {
     let mut model = formed(2);

@@ -1,28 +1,34 @@
-//! Bytes of peers and clients that mean harm.
+//! Malformed and malicious input from peers and clients.
 
+use corosync_proto::cpg::{Fragment, FragmentKind, GroupName};
 use corosync_proto::{Group, Layout, Service};
 use sansio::Rng;
 use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Frame};
 
 use super::equal;
-use crate::Input;
 use super::model::Model;
+use crate::Input;
 
 fn messages() -> Vec<Vec<u8>> {
-    let name = crate::cpg::Name::new(b"group").expect("short");
+    let name = GroupName::new(b"group").expect("short");
     let me = Node(2);
     let cpg_messages = [
         crate::cpg::Message::Join { group: name.clone(), pid: 1 },
         crate::cpg::Message::Leave { group: name.clone(), pid: 1, reason: 2 },
         crate::cpg::Message::JoinList(vec![(1, name.clone()), (2, name.clone())]),
         crate::cpg::Message::DownList { old_members: 2, left: vec![Node(1), Node(3)] },
-        crate::cpg::Message::Mcast { group: name.clone(), pid: 1, bytes: vec![1; 20], part: None },
+        crate::cpg::Message::Mcast {
+            group: name.clone(),
+            pid: 1,
+            payload: vec![1; 20],
+            fragment: None,
+        },
         crate::cpg::Message::Mcast {
             group: name,
             pid: 1,
-            bytes: vec![1; 20],
-            part: Some(crate::cpg::Part { whole_len: 40, kind: 1 }),
+            payload: vec![1; 20],
+            fragment: Some(Fragment { total_len: 40, kind: FragmentKind::FIRST }),
         },
     ];
     let votes = [
@@ -30,7 +36,7 @@ fn messages() -> Vec<Vec<u8>> {
             node: me,
             votes: 1,
             expected_votes: 2,
-            flags: 0,
+            flags: crate::votequorum::NodeFlags::empty(),
             ring: Some(4),
         },
         crate::votequorum::Message::Reconfigure {
@@ -43,7 +49,7 @@ fn messages() -> Vec<Vec<u8>> {
     ];
     let cfg = [
         crate::cfg::Message::KillNode { node: Node(9), reason: "none".into() },
-        crate::cfg::Message::Reload { asker: Conn(1) },
+        crate::cfg::Message::Reload { requester: Conn(1) },
         crate::cfg::Message::Crypto { phase: 1 },
     ];
     let cpg_messages = cpg_messages.iter().map(|message| message.encode(me, Conn(1)));
@@ -74,7 +80,7 @@ fn truncated_messages_are_dropped_and_counted() {
     }
 }
 
-/// A message cut short that says so truthfully, as a peer could send it.
+/// A truncated message whose header has the truncated size.
 #[test]
 fn short_messages_with_a_true_size_change_nothing() {
     let mut model = formed();
@@ -118,7 +124,7 @@ fn wrapping_counts_and_noise_do_no_harm() {
     assert!(model.services(1).dropped() > 1000);
 }
 
-/// Nobody speaks for another node.
+/// [VQ-8] A node cannot report on another node.
 #[test]
 fn a_node_cannot_bring_votes_for_others() {
     let mut model = formed();
@@ -126,7 +132,7 @@ fn a_node_cannot_bring_votes_for_others() {
         node: Node(77),
         votes: 5,
         expected_votes: 9,
-        flags: crate::votequorum::flags::QUORATE,
+        flags: crate::votequorum::NodeFlags::QUORATE,
         ring: None,
     };
     deliver(&mut model, Group::Services, info.encode());
@@ -154,7 +160,7 @@ fn requests_of_any_shape_are_survived() {
     }
 }
 
-/// Every request but a message is answered, and once.
+/// Every request other than a multicast gets exactly one reply.
 #[test]
 fn requests_that_make_no_sense_are_answered() {
     let mut model = formed();
@@ -165,12 +171,13 @@ fn requests_that_make_no_sense_are_answered() {
             let without_answer = service == Service::CPG && id == 2
                 || service == Service::CFG && [7, 8].contains(&id);
             let member = model.members.get_mut(&Node(1)).expect("node 1");
-            member.told.clear();
+            member.received.clear();
             model.request(1, conn, id, Vec::new());
-            let told = model.members[&Node(1)].told.get(&Conn(conn)).cloned().unwrap_or_default();
-            let answers = told.iter().filter(|frame| frame.channel == Channel::Response);
+            let received =
+                model.members[&Node(1)].received.get(&Conn(conn)).cloned().unwrap_or_default();
+            let answers = received.iter().filter(|frame| frame.channel == Channel::Response);
             let expected = usize::from(!without_answer);
-            assert_eq!(answers.count(), expected, "{service:?} {id}: {told:?}");
+            assert_eq!(answers.count(), expected, "{service:?} {id}: {received:?}");
         }
     }
     let frame = Frame { channel: Channel::Event, id: 0, error: 0, body: Vec::new() };
@@ -178,7 +185,11 @@ fn requests_that_make_no_sense_are_answered() {
     let zero_copy = Layout::response(160).finish();
     for id in 9..=10 {
         model.request(1, 1, id, zero_copy.clone());
-        let told = &model.members[&Node(1)].told[&Conn(1)];
-        assert_eq!(told.last().expect("an answer").error, 19, "only the driver can hold buffers");
+        let received = &model.members[&Node(1)].received[&Conn(1)];
+        assert_eq!(
+            received.last().expect("an answer").error,
+            19,
+            "only the driver can hold buffers"
+        );
     }
 }

@@ -1,13 +1,13 @@
-//! The options of votequorum over cuts and heals.
+//! The options of votequorum across partitions and merges.
 
 use std::time::Duration;
 
-use crate::votequorum::Config;
+use crate::votequorum::{Config, NodeFlags};
 use corosync_proto::Layout;
 
 use super::equal;
-use crate::Input;
 use super::model::Model;
+use crate::Input;
 
 #[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[
@@ -118,8 +118,8 @@ fn a_tie_is_broken_for_one_side_only() {
     assert_eq!(model.quorate(), [1, 3]);
 }
 
-/// An odd cluster with wait_for_all: of five, two hold half of the votes when
-/// rounded down, and three could act without them.
+/// In a cluster of five with `wait_for_all`, two nodes have half of the votes rounded down, but the
+/// other three are a majority.
 #[test]
 fn a_tie_breaker_yields_to_a_possible_majority() {
     let config = Config { auto_tie_breaker: true, wait_for_all: Some(true), ..equal(5) };
@@ -128,8 +128,8 @@ fn a_tie_breaker_yields_to_a_possible_majority() {
     assert_eq!(model.quorate(), [3, 4, 5]);
 }
 
-/// The lost ones are counted, not by how much the ring has shrunk: one of those
-/// who were cut off before has come back.
+/// The nodes that left are counted, and not the amount by which the ring shrank. Here a node that
+/// was partitioned earlier rejoins in the same change.
 #[test]
 fn who_comes_back_does_not_make_up_for_who_is_lost() {
     let config = Config { auto_tie_breaker: true, wait_for_all: Some(true), ..equal(5) };
@@ -151,11 +151,11 @@ fn the_last_man_stands_after_the_window() {
     assert_eq!(model.quorate(), [], "the window was not over at the second cut");
 
     let mut model = formed(5, config);
-    for (rest, acting) in [(&[1, 2, 3, 4][..], 4), (&[1, 2, 3][..], 3), (&[1, 2][..], 2)] {
+    for (rest, quorate) in [(&[1, 2, 3, 4][..], 4), (&[1, 2, 3][..], 3), (&[1, 2][..], 2)] {
         model.become_rings(&[rest]);
         model.pass(window);
-        let acting_here = rest.iter().filter(|node| model.services(**node).is_quorate());
-        assert_eq!(acting_here.count(), acting);
+        let quorate_here = rest.iter().filter(|node| model.services(**node).is_quorate());
+        assert_eq!(quorate_here.count(), quorate);
     }
     model.become_rings(&[&[3], &[1, 2]]);
     assert!(!model.services(3).is_quorate());
@@ -225,12 +225,12 @@ fn a_frozen_node_does_not_act() {
     model.input(3, Input::Paused);
     assert_eq!(model.quorate(), [1, 2]);
     model.pass(window);
-    // A message that was under way must not bring it back.
+    // A message that was in flight during the pause must not restore quorum.
     let info = crate::votequorum::Message::NodeInfo {
         node: sansio::cluster::Node(1),
         votes: 1,
         expected_votes: 3,
-        flags: crate::votequorum::flags::QUORATE | crate::votequorum::flags::FIRST,
+        flags: NodeFlags::QUORATE | NodeFlags::FIRST,
         ring: None,
     };
     let (group, from) = (corosync_proto::Group::Services, sansio::cluster::Node(1));
@@ -246,9 +246,10 @@ fn expected_votes_can_be_set_but_not_so_that_quorum_is_lost() {
     model.connect(1, 7, corosync_proto::Service::VOTEQUORUM);
     let answer = |model: &mut Model, expected: u32| {
         model.request(1, 7, 1, [&expected.to_le_bytes()[..], &[0; 4]].concat());
-        let told = model.members.get_mut(&sansio::cluster::Node(1)).expect("node 1").told.clone();
+        let received =
+            model.members.get_mut(&sansio::cluster::Node(1)).expect("node 1").received.clone();
         model.settle();
-        told[&sansio::edge::Conn(7)].last().expect("an answer").error
+        received[&sansio::edge::Conn(7)].last().expect("an answer").error
     };
     assert_eq!(answer(&mut model, 2), 7);
     assert_eq!(answer(&mut model, 6), 7);
@@ -297,13 +298,12 @@ fn what_contradicts_itself_does_not_start() {
         let votes = Some(config);
         let config = crate::Config { votes, ..crate::Config::default() };
         let why = crate::Services::new(sansio::cluster::Node(1), config).expect_err(part);
-        assert!(why.contains(part), "{why}");
+        assert!(why.to_string().contains(part), "{why}");
     }
 }
 
-/// The table of docs/spec/quorum.md: with these options two partitions act at
-/// the same time, as they do on the reference; where wait_for_all stands in the
-/// way, it does.
+/// The cases in `docs/spec/quorum.md` in which two partitions are quorate at once, as they are with
+/// upstream. The tests also show in which of them `wait_for_all` prevents that.
 mod two_partitions {
     use super::*;
 
@@ -367,7 +367,8 @@ mod two_partitions {
         model
     }
 
-    /// With the votes of all in `expected_votes` nothing shrinks below them.
+    /// If the configured expected votes cover all nodes, the quorum does not fall below their
+    /// majority.
     #[test]
     fn allow_downscale_below_half() {
         let config = Config { allow_downscale: true, ..equal(5) };

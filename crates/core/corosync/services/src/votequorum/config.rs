@@ -1,17 +1,16 @@
-//! What the administrator says about votes, and which of it goes together.
+//! [VQ-9] The quorum options, and how their combinations are validated.
 //!
-//! Source: `votequorum(5)`; the texts are those that administrators know.
+//! The rules follow `votequorum(5)`. The errors use upstream's wording, which administrators know.
 
 use sansio::edge::Level;
 
-/// The nodes that the configuration lists, as far as votes go.
+/// The votes in the nodelist.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeList {
-    /// Votes of this node.
     pub own_votes: u32,
-    /// How many nodes there are.
+    /// The number of nodes.
     pub nodes: u32,
-    /// Votes of all.
+    /// The sum of all nodes' votes.
     pub votes: u32,
 }
 
@@ -32,18 +31,18 @@ impl Default for Device {
     }
 }
 
-/// `quorum.*` and the nodelist.
+/// The `quorum` section of the configuration, and the votes in its nodelist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// None: there is none, or this node is not in it.
+    /// `None` if there is no nodelist, or this node is not in it.
     pub nodes: Option<NodeList>,
     /// `quorum.expected_votes`
     pub expected_votes: Option<u32>,
-    /// `quorum.votes`, for a node that no nodelist names.
+    /// `quorum.votes`, which applies if this node is not in a nodelist.
     pub votes: Option<u32>,
     /// `quorum.two_node`
     pub two_node: bool,
-    /// `quorum.wait_for_all`; where nothing is said it follows two_node.
+    /// `quorum.wait_for_all`, which defaults to the value of `two_node`.
     pub wait_for_all: Option<bool>,
     /// `quorum.last_man_standing`
     pub last_man_standing: bool,
@@ -57,8 +56,8 @@ pub struct Config {
     pub allow_downscale: bool,
     /// `quorum.expected_votes_tracking`
     pub expected_votes_tracking: bool,
-    /// Nothing says how many votes there are (a file of 1.x): the most that were
-    /// ever seen, and all of them are waited for.
+    /// [VQ-12] Set for a Corosync 1.x file that gives no number of votes. The expected votes are
+    /// then the most that were ever seen, and `wait_for_all` is on.
     pub highest_seen: bool,
     /// `quorum.device`
     pub device: Option<Device>,
@@ -84,23 +83,23 @@ impl Default for Config {
     }
 }
 
-/// Who decides a tie.
+/// Which node decides a tie [VQ-4].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum TieBreaker {
-    /// Nobody.
+    /// `auto_tie_breaker` is off.
     #[default]
     None,
-    /// The partition with the lowest node.
+    /// The lowest node ID of the last quorate partition.
     Lowest,
-    /// The partition with the highest node.
+    /// The highest node ID of the last quorate partition.
     Highest,
-    /// The partition with the first of these that was there.
+    /// The first of these node IDs that was in the last quorate partition.
     List(Vec<u32>),
 }
 
 impl TieBreaker {
-    /// Its number in `runtime.votequorum.atb_type`.
-    pub fn number(&self) -> u32 {
+    /// The value of `runtime.votequorum.atb_type`.
+    pub fn atb_type(&self) -> u32 {
         match self {
             Self::None => 0,
             Self::Lowest => 1,
@@ -109,7 +108,8 @@ impl TieBreaker {
         }
     }
 
-    /// What `auto_tie_breaker_node` says; nonsense breaks no ties.
+    /// Parses `auto_tie_breaker_node`. A list ends at the first word that is not a node ID, and an
+    /// empty list disables the tie breaker.
     pub fn parse(text: &str) -> Self {
         match text {
             "lowest" => Self::Lowest,
@@ -123,115 +123,147 @@ impl TieBreaker {
     }
 }
 
-/// How a daemon that starts or runs treats a contradiction.
+/// Why the quorum options are invalid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ConfigError {
+    #[error("{ERROR}: nodelist or quorum.expected_votes must be configured!")]
+    NoVotes,
+    #[error("{ERROR}: auto_tie_breaker & last_man_standing not available in odd sized cluster")]
+    TieBreakerInOddCluster,
+    #[error("{ERROR}: two_node and quorum device cannot be configured at the same time!")]
+    DeviceWithTwoNode,
+    #[error("{ERROR}: quorum.device is not compatible with last_man_standing")]
+    DeviceWithLastManStanding,
+    #[error("{ERROR}: quorum.device is not compatible with auto_tie_breaker")]
+    DeviceWithTieBreaker,
+    #[error("{ERROR}: quorum.device is not compatible with allow_downscale")]
+    DeviceWithDownscale,
+    #[error("{ERROR}: quorum.device.votes must be specified when quorum.expected_votes is set")]
+    NoDeviceVotesWithExpectedVotes,
+    #[error("{ERROR}: quorum.device.votes must be specified when not all nodes votes 1")]
+    NoDeviceVotesWithUnevenVotes,
+    /// The expected votes leave fewer than two for the nodes.
+    #[error("{ERROR}: quorum.device.votes is too high or expected_votes is too low")]
+    DeviceVotesTooHigh,
+}
+
+const ERROR: &str = "configuration error";
+
+// COMPAT: lets `Services::new(..)?` compile in callers whose own error is still a `String`.
+impl From<ConfigError> for String {
+    fn from(error: ConfigError) -> Self {
+        error.to_string()
+    }
+}
+
+/// When a configuration is validated. A conflict with the quorum device prevents a start, but in a
+/// running daemon it only disables one of the options.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum When {
-    Start,
-    Run { device_registered: bool },
+pub(super) enum Phase {
+    Startup,
+    Running { device_registered: bool },
 }
 
-/// What follows from a configuration.
+/// The options that are in effect after conflicts have been resolved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Resolved {
-    pub(crate) two_node: bool,
-    pub(crate) wait_for_all: bool,
-    pub(crate) tie_breaker: TieBreaker,
-    pub(crate) device_votes: Option<u32>,
-    pub(crate) device_can_operate: bool,
-    /// Votes of the nodelist, with those of the device where these follow from it.
-    pub(crate) listed_votes: u32,
+pub(super) struct Resolved {
+    pub(super) two_node: bool,
+    pub(super) wait_for_all: bool,
+    pub(super) tie_breaker: TieBreaker,
+    pub(super) device_votes: Option<u32>,
+    pub(super) device_can_operate: bool,
+    /// The sum of the nodelist's votes, plus the device's if those are derived from the nodelist.
+    pub(super) nodelist_votes: u32,
     /// What to log about options that were disabled.
-    pub(crate) warnings: Vec<(Level, String)>,
+    pub(super) warnings: Vec<(Level, String)>,
 }
 
-/// Resolves what goes together; at a start a contradiction is an error.
-pub(crate) fn resolve(config: &Config, when: When) -> Result<Resolved, String> {
-    let is_told = config.nodes.is_some() || config.expected_votes.unwrap_or(0) > 0;
-    if !is_told && !config.highest_seen {
-        return Err(error("nodelist or quorum.expected_votes must be configured!"));
+/// Validates a configuration, and disables the options that conflict with others.
+pub(super) fn resolve(config: &Config, phase: Phase) -> Result<Resolved, ConfigError> {
+    let has_votes = config.nodes.is_some() || config.expected_votes.unwrap_or(0) > 0;
+    if !has_votes && !config.highest_seen {
+        return Err(ConfigError::NoVotes);
     }
     let mut resolved = Resolved {
         two_node: config.two_node,
         device_can_operate: true,
         device_votes: config.device.and_then(|device| device.votes),
-        listed_votes: config.nodes.map_or(0, |nodes| nodes.votes),
+        nodelist_votes: config.nodes.map_or(0, |nodes| nodes.votes),
         ..Resolved::default()
     };
-    check_two_node(config, when, &mut resolved)?;
+    check_two_node(config, phase, &mut resolved)?;
     // As upstream, two_node implies wait_for_all even if auto_tie_breaker then disables two_node.
     resolved.wait_for_all = config.wait_for_all.unwrap_or(resolved.two_node);
     resolved.tie_breaker = tie_breaker(config, &mut resolved.warnings);
     check_tie_breaker(config, &mut resolved)?;
-    for contradiction in device_contradictions(config, &resolved) {
-        if when == When::Start {
-            return Err(contradiction);
+    for conflict in device_conflicts(config, &resolved) {
+        if phase == Phase::Startup {
+            return Err(conflict);
         }
         resolved.device_can_operate = false;
-        let text = format!("{contradiction}; disabling quorum device operations");
+        let text = format!("{conflict}; disabling quorum device operations");
         resolved.warnings.push((Level::Critical, text));
     }
     derive_device_votes(config, &mut resolved);
     Ok(resolved)
 }
 
-/// The options that differ in `wanted` and that are read only at startup.
-pub(crate) fn changed_startup_options(running: &Config, wanted: &Config) -> Vec<&'static str> {
-    let waits = |config: &Config| config.wait_for_all.unwrap_or(wanted.two_node);
+/// The options that differ in `new` and that are read only at startup.
+pub(super) fn changed_startup_options(running: &Config, new: &Config) -> Vec<&'static str> {
+    let waits = |config: &Config| config.wait_for_all.unwrap_or(new.two_node);
     let window = |config: &Config| config.last_man_standing_window_ms;
     let options = [
-        ("allow_downscale", running.allow_downscale != wanted.allow_downscale),
-        ("auto_tie_breaker", running.auto_tie_breaker != wanted.auto_tie_breaker),
-        ("auto_tie_breaker_node", running.auto_tie_breaker_node != wanted.auto_tie_breaker_node),
-        (
-            "expected_votes_tracking",
-            running.expected_votes_tracking != wanted.expected_votes_tracking,
-        ),
-        ("last_man_standing", running.last_man_standing != wanted.last_man_standing),
-        ("last_man_standing_window", window(running) != window(wanted)),
-        ("wait_for_all", waits(running) != waits(wanted)),
+        ("allow_downscale", running.allow_downscale != new.allow_downscale),
+        ("auto_tie_breaker", running.auto_tie_breaker != new.auto_tie_breaker),
+        ("auto_tie_breaker_node", running.auto_tie_breaker_node != new.auto_tie_breaker_node),
+        ("expected_votes_tracking", running.expected_votes_tracking != new.expected_votes_tracking),
+        ("last_man_standing", running.last_man_standing != new.last_man_standing),
+        ("last_man_standing_window", window(running) != window(new)),
+        ("wait_for_all", waits(running) != waits(new)),
     ];
     options.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name).collect()
 }
 
-fn error(text: &str) -> String {
-    format!("configuration error: {text}")
-}
-
-fn check_two_node(config: &Config, when: When, resolved: &mut Resolved) -> Result<(), String> {
+fn check_two_node(
+    config: &Config,
+    phase: Phase,
+    resolved: &mut Resolved,
+) -> Result<(), ConfigError> {
     if !config.two_node || config.device.is_none() {
         return Ok(());
     }
-    let text = error("two_node and quorum device cannot be configured at the same time!");
-    match when {
-        When::Start => return Err(text),
-        When::Run { device_registered: true } => resolved.two_node = false,
-        When::Run { device_registered: false } => resolved.device_can_operate = false,
+    let error = ConfigError::DeviceWithTwoNode;
+    match phase {
+        Phase::Startup => return Err(error),
+        Phase::Running { device_registered: true } => resolved.two_node = false,
+        Phase::Running { device_registered: false } => resolved.device_can_operate = false,
     }
-    resolved.warnings.push((Level::Critical, text));
+    resolved.warnings.push((Level::Critical, error.to_string()));
     Ok(())
 }
 
 fn tie_breaker(config: &Config, warnings: &mut Vec<(Level, String)>) -> TieBreaker {
-    let wanted = config.auto_tie_breaker_node.as_deref();
+    let configured = config.auto_tie_breaker_node.as_deref();
     if !config.auto_tie_breaker {
-        if wanted.is_some() {
+        if configured.is_some() {
             let text = "auto_tie_breaker_node is meaningless if auto_tie_breaker is set to 0";
             warnings.push((Level::Warning, text.into()));
         }
         return TieBreaker::None;
     }
-    let breaker = wanted.map_or(TieBreaker::Lowest, TieBreaker::parse);
-    if breaker == TieBreaker::None {
+    let parsed = configured.map_or(TieBreaker::Lowest, TieBreaker::parse);
+    if parsed == TieBreaker::None {
         let text = "auto_tie_breaker_node must be 'lowest', 'highest' or a space-separated list \
                     of node ids: auto_tie_breaker is disabled";
         warnings.push((Level::Warning, text.into()));
     }
-    breaker
+    parsed
 }
 
-/// [VQ-9] An odd cluster could be split so that both the majority and, after a
-/// restart, the half with the tie breaker act.
-fn check_tie_breaker(config: &Config, resolved: &mut Resolved) -> Result<(), String> {
+/// [VQ-9] With an odd number of votes, the tie breaker needs `wait_for_all`. Otherwise the smaller
+/// part could restart with the tie-breaker node and become quorate, without knowing that the larger
+/// part is a majority.
+fn check_tie_breaker(config: &Config, resolved: &mut Resolved) -> Result<(), ConfigError> {
     if resolved.tie_breaker == TieBreaker::None {
         return Ok(());
     }
@@ -240,12 +272,11 @@ fn check_tie_breaker(config: &Config, resolved: &mut Resolved) -> Result<(), Str
         let text = "two_node and auto_tie_breaker are not compatible: two_node has been disabled";
         resolved.warnings.push((Level::Critical, text.into()));
     }
-    if resolved.listed_votes.is_multiple_of(2) || resolved.wait_for_all {
+    if resolved.nodelist_votes.is_multiple_of(2) || resolved.wait_for_all {
         return Ok(());
     }
     if config.last_man_standing {
-        let text = "auto_tie_breaker & last_man_standing not available in odd sized cluster";
-        return Err(error(text));
+        return Err(ConfigError::TieBreakerInOddCluster);
     }
     resolved.tie_breaker = TieBreaker::None;
     let text = "auto_tie_breaker needs wait_for_all in a cluster with an odd number of votes: \
@@ -254,40 +285,32 @@ fn check_tie_breaker(config: &Config, resolved: &mut Resolved) -> Result<(), Str
     Ok(())
 }
 
-fn device_contradictions(config: &Config, resolved: &Resolved) -> Vec<String> {
+fn device_conflicts(config: &Config, resolved: &Resolved) -> Vec<ConfigError> {
     let Some(device) = config.device else { return Vec::new() };
     let expected = config.expected_votes.unwrap_or(0);
-    let uneven = config.nodes.is_some_and(|nodes| nodes.nodes != nodes.votes);
-    let not_enough = device.votes.is_some_and(|votes| {
+    let has_uneven_votes = config.nodes.is_some_and(|nodes| nodes.nodes != nodes.votes);
+    let has_too_many_votes = device.votes.is_some_and(|votes| {
         votes > 0 && expected > 0 && i64::from(expected) - i64::from(votes) < 2
     });
     let checks = [
-        (config.last_man_standing, "quorum.device is not compatible with last_man_standing"),
-        (
-            resolved.tie_breaker != TieBreaker::None,
-            "quorum.device is not compatible with auto_tie_breaker",
-        ),
-        (config.allow_downscale, "quorum.device is not compatible with allow_downscale"),
-        (
-            expected > 0 && device.votes.is_none(),
-            "quorum.device.votes must be specified when quorum.expected_votes is set",
-        ),
-        (
-            device.votes.is_none() && uneven,
-            "quorum.device.votes must be specified when not all nodes votes 1",
-        ),
-        (not_enough, "quorum.device.votes is too high or expected_votes is too low"),
+        (config.last_man_standing, ConfigError::DeviceWithLastManStanding),
+        (resolved.tie_breaker != TieBreaker::None, ConfigError::DeviceWithTieBreaker),
+        (config.allow_downscale, ConfigError::DeviceWithDownscale),
+        (expected > 0 && device.votes.is_none(), ConfigError::NoDeviceVotesWithExpectedVotes),
+        (device.votes.is_none() && has_uneven_votes, ConfigError::NoDeviceVotesWithUnevenVotes),
+        (has_too_many_votes, ConfigError::DeviceVotesTooHigh),
     ];
-    checks.into_iter().filter(|(broken, _)| *broken).map(|(_, text)| error(text)).collect()
+    checks.into_iter().filter(|(applies, _)| *applies).map(|(_, error)| error).collect()
 }
 
-/// Where every node has one vote, a device has one less than all together.
+/// If every node has one vote and no number is configured, the device gets one vote less than all
+/// nodes together. A single node and the device are then a majority.
 fn derive_device_votes(config: &Config, resolved: &mut Resolved) {
     let Some(nodes) = config.nodes.filter(|nodes| nodes.nodes == nodes.votes) else { return };
-    let silent = config.device.is_some() && resolved.device_votes.is_none();
-    if silent && config.expected_votes.unwrap_or(0) == 0 {
+    let has_no_votes = config.device.is_some() && resolved.device_votes.is_none();
+    if has_no_votes && config.expected_votes.unwrap_or(0) == 0 {
         let votes = nodes.votes.saturating_sub(1);
         resolved.device_votes = Some(votes);
-        resolved.listed_votes = nodes.votes.saturating_add(votes);
+        resolved.nodelist_votes = nodes.votes.saturating_add(votes);
     }
 }

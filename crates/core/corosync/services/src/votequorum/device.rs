@@ -1,4 +1,5 @@
-//! A quorum device: a local process that gives this node a vote of its own.
+//! [VQ-10] The quorum device: a local client, usually corosync-qdevice, that adds votes to this
+//! node's partition for as long as it keeps polling.
 
 use std::time::Duration;
 
@@ -7,100 +8,93 @@ use sansio::Now;
 use sansio::cluster::{Node, RingId};
 use sansio::edge::{Conn, Level};
 
-use crate::votequorum::message::{Message, flags};
-use crate::votequorum::{NodeState, NodeVotes, Timer, VoteQuorum};
+use super::{
+    DEVICE_NODE, Message, NodeFlags, NodeState, NodeVotes, Recalculation, Timer, VoteQuorum,
+};
 
-/// The device of the whole cluster, and this node's part in it.
+/// The cluster's quorum device. Whether it is registered, alive and voting on a particular node is
+/// in that node's flags.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct DeviceState {
-    pub(crate) name: String,
-    pub(crate) votes: u32,
-    pub(crate) can_operate: bool,
-    pub(crate) master_wins: bool,
-    /// A client that waits for its registration to come back from the ring.
-    pub(crate) registering: Option<Conn>,
-    /// Synchronization waits for its next report.
-    pub(crate) awaited: bool,
+pub(super) struct DeviceState {
+    /// The same on all members. It is empty if no device is known.
+    pub(super) name: String,
+    pub(super) votes: u32,
+    /// `false` if other options contradict the use of a device [VQ-9].
+    pub(super) can_operate: bool,
+    pub(super) master_wins: bool,
+    /// The client whose registration has been sent to the ring, and not delivered yet.
+    pub(super) registering: Option<Conn>,
+    /// Whether the synchronization waits for the device's next poll.
+    pub(super) blocks_sync: bool,
 }
 
 impl DeviceState {
-    pub(crate) fn info(&self) -> NodeVotes {
-        NodeVotes { state: NodeState::Member, votes: self.votes, expected_votes: 0, flags: 0 }
+    /// The node information that is sent for the device.
+    pub(super) fn node_votes(&self) -> NodeVotes {
+        let flags = NodeFlags::empty();
+        NodeVotes { state: NodeState::Member, votes: self.votes, expected_votes: 0, flags }
     }
-}
-
-/// A report of the device.
-pub(crate) struct Poll<'a> {
-    pub(crate) name: &'a str,
-    pub(crate) cast_vote: bool,
-    pub(crate) ring: RingId,
 }
 
 impl VoteQuorum {
     /// Whether a quorum device is registered on this node.
     pub fn has_device(&self) -> bool {
-        self.own().flags & flags::QDEVICE_REGISTERED != 0
+        self.own().flags.contains(NodeFlags::QDEVICE_REGISTERED)
     }
 
-    /// Changes own flags, and says so if they have changed.
-    fn set_device_flags(&mut self, change: impl FnOnce(&mut u32)) {
-        let before = self.own().flags;
-        change(&mut self.own_mut().flags);
-        if self.own().flags != before {
-            self.say_node_info(self.me);
-        }
+    /// With `master_wins`, the device's vote for any member makes the partition quorate. The device
+    /// is trusted to vote for only one partition.
+    pub(super) fn master_wins(&self) -> bool {
+        let winning = NodeFlags::QDEVICE_MASTER_WINS | NodeFlags::QDEVICE_CAST_VOTE;
+        self.device.master_wins && self.voters().any(|(_, info)| info.flags.contains(winning))
     }
 
-    /// What a member says of the device's votes. False: it is not known itself.
-    pub(crate) fn device_info(&mut self, from: Node, votes: u32) -> bool {
-        let Some(sender) = self.nodes.get(&from) else { return false };
-        let old = self.device.votes;
-        let theirs_acts = !self.quorate && sender.flags & flags::QUORATE != 0;
-        self.device.votes = if theirs_acts { votes } else { old.max(votes) };
-        if self.device.votes != old {
-            self.recalculate(false, false);
-        }
-        true
-    }
-
-    pub(crate) fn await_device(&mut self, now: Now) {
-        let alive = flags::QDEVICE_REGISTERED | flags::QDEVICE_ALIVE;
-        if self.own().flags & alive != alive {
+    /// Makes the synchronization wait for a live device's next poll, for at most `sync_timeout`.
+    /// Its last vote was for the previous ring, and after a split both sides would count that vote.
+    pub(super) fn await_device_poll(&mut self, now: Now) {
+        if !self.own().flags.contains(NodeFlags::QDEVICE_REGISTERED | NodeFlags::QDEVICE_ALIVE) {
             return;
         }
         let timeout_ms = self.config.device.unwrap_or_default().sync_timeout_ms;
         self.timers.arm(Timer::Device, now.mono + Duration::from_millis(timeout_ms.into()));
-        self.device.awaited = true;
+        self.device.blocks_sync = true;
         let name = &self.device.name;
         let text = format!("waiting for quorum device {name} (at most {timeout_ms} ms)");
         self.log(Level::Info, text);
     }
 
-    /// The device has not reported in time: its vote is gone.
-    pub(crate) fn device_silent(&mut self) {
-        self.device.awaited = false;
-        if self.own().flags & flags::QDEVICE_ALIVE == 0 {
+    /// Withdraws the vote of a device that has not polled in time, because the arbiter may have
+    /// given it to another partition since.
+    pub(super) fn on_device_timeout(&mut self) {
+        self.device.blocks_sync = false;
+        if !self.own().flags.contains(NodeFlags::QDEVICE_ALIVE) {
             return;
         }
-        self.own_mut().flags &= !(flags::QDEVICE_ALIVE | flags::QDEVICE_CAST_VOTE);
+        self.own_mut().flags.remove(NodeFlags::QDEVICE_ALIVE | NodeFlags::QDEVICE_CAST_VOTE);
         let text = format!("lost contact with quorum device {}", self.device.name);
         self.log(Level::Info, text);
-        self.say_node_info(self.me);
+        self.send_node_info(self.me);
     }
 
-    pub(crate) fn master_wins(&self) -> bool {
-        let wins = flags::QDEVICE_MASTER_WINS | flags::QDEVICE_CAST_VOTE;
-        let members = self.nodes.values().filter(|node| node.state == NodeState::Member);
-        self.device.master_wins && members.into_iter().any(|node| node.flags & wins == wins)
+    /// Records the device's votes as a member reports them. Returns `false` if that member has not
+    /// sent its own node information [VQ-8].
+    pub(super) fn on_device_info(&mut self, from: Node, votes: u32) -> bool {
+        let Some(sender) = self.nodes.get(&from) else { return false };
+        let old = self.device.votes;
+        // An inquorate node adopts the number of a quorate partition. Otherwise the highest wins.
+        let joins_quorate_partition = !self.quorate && sender.flags.contains(NodeFlags::QUORATE);
+        self.device.votes = if joins_quorate_partition { votes } else { old.max(votes) };
+        if self.device.votes != old {
+            self.recalculate(Recalculation::NoDecrease);
+        }
+        true
     }
 
-    /// A registration or its end came back from the ring.
-    pub(crate) fn device_message(&mut self, from: Node, register: bool, name: &str) {
+    /// Handles the ring message for a registration or an unregistration. The first name that is
+    /// delivered becomes the cluster's, until no member has a device.
+    pub(super) fn on_device_registration(&mut self, from: Node, register: bool, name: &str) {
         if !register {
-            let has = |node: &NodeVotes| {
-                node.state == NodeState::Member && node.flags & flags::QDEVICE_REGISTERED != 0
-            };
-            if !self.nodes.values().any(has) {
+            if !self.voters().any(|(_, info)| info.flags.contains(NodeFlags::QDEVICE_REGISTERED)) {
                 self.device.name.clear();
             }
             return;
@@ -112,11 +106,11 @@ impl VoteQuorum {
             return;
         }
         if !self.has_device() {
-            self.registered(name);
+            self.complete_registration(name);
         }
     }
 
-    fn registered(&mut self, name: &str) {
+    fn complete_registration(&mut self, name: &str) {
         let Some(conn) = self.device.registering.take() else { return };
         if self.device.name.is_empty() {
             name.clone_into(&mut self.device.name);
@@ -127,110 +121,120 @@ impl VoteQuorum {
                 self.device.name
             );
             self.log(Level::Warning, text);
-            return self.answer(conn, Status::Exist);
+            return self.reply(conn, Status::Exist);
         }
-        self.own_mut().flags |= flags::QDEVICE_REGISTERED;
-        self.say_node_info(Node(0));
-        self.say_node_info(self.me);
-        self.answer(conn, Status::Ok);
+        self.own_mut().flags.insert(NodeFlags::QDEVICE_REGISTERED);
+        self.send_node_info(DEVICE_NODE);
+        self.send_node_info(self.me);
+        self.reply(conn, Status::Ok);
     }
 
-    pub(crate) fn rename_device(&mut self, old: &str, new: String) {
+    pub(super) fn on_device_rename(&mut self, old: &str, new: String) {
         if self.device.name == old {
             self.device.name = new;
         }
     }
 
-    /// None: answered when the registration comes back.
-    pub(crate) fn register_device(&mut self, conn: Conn, name: &str) -> Option<Status> {
+    /// A registration goes through the ring, so that all members agree on the name. Returns `None`
+    /// if the reply is deferred until that message is delivered.
+    pub(super) fn register_device(&mut self, conn: Conn, name: &str) -> Option<Status> {
         if !self.device.can_operate {
             return Some(Status::Access);
         }
         if self.has_device() {
-            let same = self.device.name == name;
-            return Some(if same { Status::Ok } else { Status::Exist });
+            return Some(if self.device.name == name { Status::Ok } else { Status::Exist });
         }
         if self.device.registering.is_some() {
             return Some(Status::TryAgain);
         }
         self.device.registering = Some(conn);
-        self.say(&Message::Device { register: true, name: name.into() });
+        self.send(&Message::Device { register: true, name: name.into() });
         None
     }
 
-    pub(crate) fn unregister_device(&mut self, name: &str) -> Status {
+    pub(super) fn unregister_device(&mut self, name: &str) -> Status {
         if let Err(status) = self.check_device(name) {
             return status;
         }
         self.timers.disarm(Timer::Device);
-        self.device.awaited = false;
-        self.own_mut().flags &= !(flags::QDEVICE_REGISTERED
-            | flags::QDEVICE_ALIVE
-            | flags::QDEVICE_CAST_VOTE
-            | flags::QDEVICE_MASTER_WINS);
-        self.say_node_info(self.me);
-        self.say(&Message::Device { register: false, name: name.into() });
+        self.device.blocks_sync = false;
+        self.own_mut().flags.remove(
+            NodeFlags::QDEVICE_REGISTERED
+                | NodeFlags::QDEVICE_ALIVE
+                | NodeFlags::QDEVICE_CAST_VOTE
+                | NodeFlags::QDEVICE_MASTER_WINS,
+        );
+        self.send_node_info(self.me);
+        self.send(&Message::Device { register: false, name: name.into() });
         Status::Ok
     }
 
-    fn check_device(&self, name: &str) -> Result<(), Status> {
-        match () {
-            () if !self.has_device() => Err(Status::NotExist),
-            () if self.device.name != name => Err(Status::InvalidParam),
-            () => Ok(()),
-        }
-    }
-
-    pub(crate) fn update_device(&mut self, old: &str, new: &str) -> Status {
+    pub(super) fn update_device(&mut self, old: &str, new: &str) -> Status {
         if let Err(status) = self.check_device(old) {
             return status;
         }
-        self.say(&Message::RenameDevice { old: old.into(), new: new.into() });
+        self.send(&Message::RenameDevice { old: old.into(), new: new.into() });
         Status::Ok
     }
 
-    /// The device reports; a report for another ring does not count.
-    pub(crate) fn poll_device(&mut self, now: Now, poll: &Poll<'_>) -> Status {
+    /// Records the device's vote, and restarts its timeout. A poll for another ring is refused,
+    /// because the device chose that vote for different members.
+    pub(super) fn poll_device(
+        &mut self,
+        now: Now,
+        name: &str,
+        cast_vote: bool,
+        ring: RingId,
+    ) -> Status {
         if !self.device.can_operate {
             return Status::Access;
         }
         if !self.has_device() {
             return Status::NotExist;
         }
-        if poll.ring != self.ring {
+        if ring != self.ring {
             return Status::MessageError;
         }
-        if let Err(status) = self.check_device(poll.name) {
+        if let Err(status) = self.check_device(name) {
             return status;
         }
-        self.set_device_flags(|own| {
-            *own |= flags::QDEVICE_ALIVE;
-            *own &= !flags::QDEVICE_CAST_VOTE;
-            if poll.cast_vote {
-                *own |= flags::QDEVICE_CAST_VOTE;
-            }
+        self.update_own_flags(|flags| {
+            flags.insert(NodeFlags::QDEVICE_ALIVE);
+            flags.set(NodeFlags::QDEVICE_CAST_VOTE, cast_vote);
         });
         let timeout_ms = self.config.device.unwrap_or_default().timeout_ms;
         self.timers.arm(Timer::Device, now.mono + Duration::from_millis(timeout_ms.into()));
-        self.device.awaited = false;
+        self.device.blocks_sync = false;
         Status::Ok
     }
 
-    pub(crate) fn set_master_wins(&mut self, name: &str, allow: bool) -> Status {
+    pub(super) fn set_master_wins(&mut self, name: &str, allow: bool) -> Status {
         if !self.device.can_operate {
             return Status::Access;
         }
         if let Err(status) = self.check_device(name) {
             return status;
         }
-        self.set_device_flags(|own| {
-            *own &= !flags::QDEVICE_MASTER_WINS;
-            if allow {
-                *own |= flags::QDEVICE_MASTER_WINS;
-            }
-        });
+        self.update_own_flags(|flags| flags.set(NodeFlags::QDEVICE_MASTER_WINS, allow));
         self.device.master_wins = allow;
         self.publish("qdevice_master_wins", MapValue::U8(allow.into()));
         Status::Ok
+    }
+
+    /// Checks that a device with this name is registered on this node.
+    fn check_device(&self, name: &str) -> Result<(), Status> {
+        if !self.has_device() {
+            return Err(Status::NotExist);
+        }
+        if self.device.name == name { Ok(()) } else { Err(Status::InvalidParam) }
+    }
+
+    /// Modifies this node's flags, and sends its node information if they have changed.
+    fn update_own_flags(&mut self, update: impl FnOnce(&mut NodeFlags)) {
+        let before = self.own().flags;
+        update(&mut self.own_mut().flags);
+        if self.own().flags != before {
+            self.send_node_info(self.me);
+        }
     }
 }

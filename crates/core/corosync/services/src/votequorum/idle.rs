@@ -1,19 +1,19 @@
-//! [VQ-17] The members that have run no resource manager since they booted or stopped all resources.
+//! [VQ-17] Tracks the idle members: those that have run no resource manager since they booted, or
+//! since a clean shutdown that stopped all resources.
 
 use std::collections::BTreeSet;
 
 use sansio::cluster::Node;
 
-use crate::votequorum::VoteQuorum;
-use crate::votequorum::message::flags;
+use super::{NodeFlags, VoteQuorum};
 
 impl VoteQuorum {
-    /// A node has no resource manager, and runs no resources.
+    /// Records that a node has no resource manager, and runs no resources.
     pub fn mark_idle(&mut self, node: Node) {
         self.idle.insert(node);
     }
 
-    /// A resource manager has started on a node.
+    /// Records that a resource manager has started on a node.
     pub fn mark_busy(&mut self, node: Node) {
         self.idle.remove(&node);
     }
@@ -23,17 +23,19 @@ impl VoteQuorum {
         &self.idle
     }
 
-    /// Only a synchronization carries the flag. Another message could arrive after a controller's
-    /// join that was sent later.
-    pub(crate) fn idle_flag(&self, node: Node) -> u32 {
-        if self.synchronizing && self.idle.contains(&node) { flags::IDLE } else { 0 }
+    /// The flag is sent only during a synchronization. At other times, the message could be
+    /// delivered after a controller's later join, and mark a busy node as idle.
+    pub(super) fn idle_flag(&self, node: Node) -> NodeFlags {
+        let is_idle = self.synchronizing && self.idle.contains(&node);
+        if is_idle { NodeFlags::IDLE } else { NodeFlags::empty() }
     }
 
-    /// Records a peer's flag, and returns its other flags.
-    pub(crate) fn take_idle_flag(&mut self, from: Node, node: Node, all: u32) -> u32 {
-        if all & flags::IDLE != 0 && self.synchronizing && node == from && node != self.me {
+    /// Records a peer's idle flag, and returns its other flags.
+    pub(super) fn take_idle_flag(&mut self, from: Node, node: Node, flags: NodeFlags) -> NodeFlags {
+        let is_about_peer = node == from && node != self.me;
+        if flags.contains(NodeFlags::IDLE) && self.synchronizing && is_about_peer {
             self.idle.insert(node);
         }
-        all & !flags::IDLE
+        flags.difference(NodeFlags::IDLE)
     }
 }

@@ -1,5 +1,8 @@
-//! What the votequorum services of the nodes say to each other.
+//! The ring messages of votequorum, in upstream's layout.
 
+use std::fmt;
+
+use corosync_proto::votequorum::DEVICE_NAME_LEN;
 use corosync_proto::{Layout, Service, View};
 use sansio::cluster::Node;
 use sansio::wire::Malformed;
@@ -9,101 +12,85 @@ const RECONFIGURE: u16 = 1;
 const QDEVICE_REG: u16 = 2;
 const QDEVICE_RECONFIGURE: u16 = 3;
 
-/// Room for the name of a quorum device, with its NUL.
-pub(crate) const DEVICE_NAME: usize = 255;
+bitflags::bitflags! {
+    /// The flags in a node's information. Unknown bits from a peer are kept.
+    #[derive(Clone, Copy, PartialEq, Eq)]
+    pub struct NodeFlags: u32 {
+        const QUORATE = 1;
+        /// The node is shutting down cleanly under `allow_downscale`.
+        const LEAVING = 2;
+        /// The node is waiting for all expected votes [VQ-2].
+        const WAIT_FOR_ALL = 4;
+        /// The node has not been in a ring with another node since it started.
+        const FIRST = 8;
+        const QDEVICE_REGISTERED = 16;
+        /// The node's quorum device has polled within its timeout.
+        const QDEVICE_ALIVE = 32;
+        /// The quorum device votes for the node.
+        const QDEVICE_CAST_VOTE = 64;
+        /// The device's vote alone makes the node's partition quorate.
+        const QDEVICE_MASTER_WINS = 128;
 
-/// Flags of a node.
-pub mod flags {
-    /// It is in a quorate partition.
-    pub const QUORATE: u32 = 1;
-    /// It leaves in good order.
-    pub const LEAVING: u32 = 2;
-    /// It waits for all.
-    pub const WAIT_FOR_ALL: u32 = 4;
-    /// It has been alone since its start.
-    pub const FIRST: u32 = 8;
-    /// It has a quorum device.
-    pub const QDEVICE_REGISTERED: u32 = 16;
-    /// Its device has reported in time.
-    pub const QDEVICE_ALIVE: u32 = 32;
-    /// Its device gives it the vote.
-    pub const QDEVICE_CAST_VOTE: u32 = 64;
-    /// The device's vote decides alone.
-    pub const QDEVICE_MASTER_WINS: u32 = 128;
-    /// Its last quorate partition may continue without this ring. Upstream ignores the flag.
-    pub const SUPERSEDED: u32 = 1 << 24;
-    /// It has not been quorate since it started. Upstream ignores the flag.
-    pub const NO_HISTORY: u32 = 1 << 25;
-    /// It has run no resource manager since it booted. Upstream ignores the flag.
-    pub const IDLE: u32 = 1 << 26;
+        // Systole's extensions, which upstream ignores.
+        /// [VQ-15] The node's last quorate partition may continue without this ring.
+        const SUPERSEDED = 1 << 24;
+        /// [VQ-15] The node has not been quorate since it started.
+        const NO_HISTORY = 1 << 25;
+        /// [VQ-17] The node runs no resource manager and no resources.
+        const IDLE = 1 << 26;
+    }
 }
 
-/// What a reconfiguration changes.
+/// Prints the number, which is what the daemon's state dump logs.
+impl fmt::Debug for NodeFlags {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&self.bits(), f)
+    }
+}
+
+/// The setting that a [`Message::Reconfigure`] changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Param {
-    /// The votes of the whole cluster.
+    /// The cluster's expected votes.
     ExpectedVotes,
     /// The votes of one node.
     NodeVotes,
-    /// Nobody waits for all any more.
+    /// Ends the wait of `wait_for_all`.
     CancelWaitForAll,
 }
 
-/// A message between nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
-    /// How a node, or as node 0 the sender's quorum device, stands.
+    /// The votes and flags of the sender or, with node ID 0, the votes of its quorum device.
     NodeInfo {
-        /// Whom it is about.
         node: Node,
-        /// Its votes.
         votes: u32,
-        /// What it thinks the whole cluster has.
         expected_votes: u32,
-        /// See [`flags`].
-        flags: u32,
-        /// The sequence number of the sender's ring, in an update between two synchronizations
-        /// [VQ-16]. The field follows upstream's layout, and upstream does not read it.
+        flags: NodeFlags,
+        /// [VQ-16] The sequence number of the sender's ring, in an update between two
+        /// synchronizations. The field is appended to upstream's layout, and upstream does not read
+        /// it.
         ring: Option<u64>,
     },
-    /// An administrator changes something everywhere.
-    Reconfigure {
-        /// Whom it is about.
-        node: Node,
-        /// The new value.
-        value: u32,
-        /// What it is.
-        param: Param,
-    },
-    /// A quorum device registers or goes.
-    Device {
-        /// Whether it registers.
-        register: bool,
-        /// Its name.
-        name: String,
-    },
-    /// A quorum device changes its name.
-    RenameDevice {
-        /// The name it had.
-        old: String,
-        /// The name it will have.
-        new: String,
-    },
+    /// Changes a setting on all members. `node` matters only for [`Param::NodeVotes`].
+    Reconfigure { node: Node, value: u32, param: Param },
+    /// A quorum device registers or unregisters on the sender.
+    Device { register: bool, name: String },
+    /// Renames the quorum device.
+    RenameDevice { old: String, new: String },
 }
 
 impl Message {
-    /// Reads a message.
-    ///
     /// # Errors
-    /// It is cut short, holds a value that does not exist, or nobody knows it.
+    /// The message is truncated, or has an unknown type or value.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
-        let (id, view) = View::message(bytes)?;
-        match u16::try_from(id & 0xffff).unwrap_or(u16::MAX) {
+        let (number, view) = View::service_message(bytes)?;
+        match number {
             NODEINFO => Ok(Self::NodeInfo {
                 node: Node(view.u32(16, "a node")?),
                 votes: view.u32(20, "votes")?,
                 expected_votes: view.u32(24, "expected votes")?,
-                flags: view.u32(28, "flags")?,
+                flags: NodeFlags::from_bits_retain(view.u32(28, "flags")?),
                 ring: view.u64(32, "a ring").ok(),
             }),
             RECONFIGURE => Ok(Self::Reconfigure {
@@ -113,17 +100,16 @@ impl Message {
             }),
             QDEVICE_REG => Ok(Self::Device {
                 register: operation(view.u32(16, "an operation")?)?,
-                name: view.text(20, DEVICE_NAME, "a device's name")?.into(),
+                name: view.text(20, DEVICE_NAME_LEN, "a device's name")?.into(),
             }),
             QDEVICE_RECONFIGURE => Ok(Self::RenameDevice {
-                old: view.text(16, DEVICE_NAME, "a device's name")?.into(),
-                new: view.text(16 + DEVICE_NAME, DEVICE_NAME, "a device's name")?.into(),
+                old: view.text(16, DEVICE_NAME_LEN, "a device's name")?.into(),
+                new: view.text(16 + DEVICE_NAME_LEN, DEVICE_NAME_LEN, "a device's name")?.into(),
             }),
             _ => Err(Malformed { at: 0, wanted: "a known votequorum message type" }),
         }
     }
 
-    /// The message as it goes to the ring.
     pub fn encode(&self) -> Vec<u8> {
         let layout = |number, size| Layout::message(Service::VOTEQUORUM.message_id(number), size);
         match self {
@@ -133,7 +119,7 @@ impl Message {
                     |ring| layout(NODEINFO, 40).u64(32, ring),
                 );
                 let info = info.u32(16, node.0).u32(20, *votes);
-                info.u32(24, *expected_votes).u32(28, *flags).finish()
+                info.u32(24, *expected_votes).u32(28, flags.bits()).finish()
             }
             Self::Reconfigure { node, value, param } => layout(RECONFIGURE, 32)
                 .u32(16, node.0)
@@ -142,11 +128,11 @@ impl Message {
                 .finish(),
             Self::Device { register, name } => layout(QDEVICE_REG, 280)
                 .u32(16, u32::from(*register))
-                .text(20, DEVICE_NAME, name)
+                .text(20, DEVICE_NAME_LEN, name)
                 .finish(),
             Self::RenameDevice { old, new } => layout(QDEVICE_RECONFIGURE, 528)
-                .text(16, DEVICE_NAME, old)
-                .text(16 + DEVICE_NAME, DEVICE_NAME, new)
+                .text(16, DEVICE_NAME_LEN, old)
+                .text(16 + DEVICE_NAME_LEN, DEVICE_NAME_LEN, new)
                 .finish(),
         }
     }

@@ -1,48 +1,66 @@
-//! Votes and quorum.
+//! The votequorum service, which calculates whether this node's partition is quorate.
 //!
-//! Every node has votes; a partition whose votes reach the quorum may act. The
-//! options of `votequorum(5)` change when that is. [`VoteQuorum`] decides,
-//! [`Quorum`] tells those who only want to know.
+//! Every node has a number of votes, and a partition is quorate if its votes reach the quorum. The
+//! options of `votequorum(5)` modify that rule. Each node calculates the result for itself from the
+//! node information that the members send, and passes it to the quorum service.
 //!
-//! `docs/spec/quorum.md` numbers the requirements and lists which options allow
-//! two partitions to act at the same time. Source of the behaviour:
-//! `votequorum(5)`, and Corosync 3.1.7 where it is silent.
+//! | Module | Rules |
+//! |---|---|
+//! | `decision` | The quorum (VQ-1), `wait_for_all` (VQ-2) and `two_node` (VQ-3) |
+//! | `tie_breaker` | `auto_tie_breaker` (VQ-4) |
+//! | `last_man_standing` | `last_man_standing` (VQ-5) |
+//! | `succession` | Which part of a quorate partition may continue (VQ-15) |
+//! | `tracking` | Expected votes on disk (VQ-6, VQ-12 to VQ-14) |
+//! | `sync` | Membership changes and pauses (VQ-7) |
+//! | `peers` | Messages from the members (VQ-8, VQ-16) |
+//! | `config`, `device`, `requests`, `idle` | VQ-9, VQ-10, VQ-11 and VQ-17, respectively |
+//!
+//! `docs/spec/quorum.md` has the requirements, and lists the options that allow two partitions to
+//! be quorate at once. The behaviour follows `votequorum(5)`, and Corosync 3.1.7 where that page is
+//! silent.
 
 mod config;
 mod decision;
 mod device;
 mod idle;
+mod last_man_standing;
 mod message;
 mod notify;
-pub(crate) mod requests;
+mod peers;
+mod requests;
 mod succession;
 mod sync;
-mod tracking;
 #[cfg(test)]
 mod tests;
+mod tie_breaker;
+mod tracking;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Duration;
 
-use corosync_proto::{MapValue, Output, mcast};
+use corosync_proto::{MapValue, Output};
 use sansio::cluster::{Node, RingId};
 use sansio::edge::{Conn, Level};
 use sansio::{Mono, Now, TimerTable};
 
-pub use config::{Config, Device, NodeList, TieBreaker};
-use config::{Resolved, When};
+pub use config::{Config, ConfigError, Device, NodeList, TieBreaker};
+use config::{Phase, Resolved};
+use decision::Recalculation;
 use device::DeviceState;
-pub use message::{Message, Param, flags};
+pub use message::{Message, NodeFlags, Param};
 use notify::Tracker;
-pub use requests::REQUESTS;
+use succession::QuorumEvidence;
 
-/// The service's name in the log.
-const PART: &str = "VOTEQ";
+const SUBSYSTEM: &str = "VOTEQ";
 
-/// The file that keeps the highest number of votes ever expected: a `u32`.
-pub const FILE: &str = "ev_tracking";
+/// The file in the state directory that stores the tracked expected votes, as a `u32`.
+pub const TRACKING_FILE: &str = "ev_tracking";
+// COMPAT: services::votequorum::FILE => services::votequorum::TRACKING_FILE
+pub use TRACKING_FILE as FILE;
 
-/// The planted mistakes of `docs/spec/quorum.md`.
+/// The node ID that means the quorum device in ring messages and notifications.
+const DEVICE_NODE: Node = Node(0);
+
+/// The mutants of `docs/spec/quorum.md`.
 pub const MUTANTS: &[&str] = &[
     "VQ-1/remove",
     "VQ-1/weaken",
@@ -66,97 +84,89 @@ pub const MUTANTS: &[&str] = &[
     "VQ-15/weaken",
 ];
 
-/// How long until a disk that failed is tried again.
-const RETRY: Duration = Duration::from_secs(5);
-
 sansio::timers! {
-    /// Timers of votequorum.
     pub enum Timer {
-        /// The window of last_man_standing is over.
-        LastMan => "last-man-standing",
-        /// The quorum device should have reported.
+        /// `last_man_standing_window` has passed.
+        LastManStanding => "last-man-standing",
+        /// The quorum device has not polled in time.
         Device => "quorum-device",
-        /// What could not be written is to be tried again.
-        Rewrite => "rewrite",
+        /// Retry a failed write of the tracking file.
+        RetryWrite => "rewrite",
     }
 }
 
-/// How a node stands.
+/// A node's state, numbered as `VOTEQUORUM_NODESTATE_*`. Only members' votes count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeState {
-    /// In the ring.
     Member = 1,
-    /// Not in the ring.
+    /// The node has left the ring, and has sent no node information since.
     Dead = 2,
-    /// About to leave it in good order.
+    /// The node has announced a clean shutdown under `allow_downscale`.
     Leaving = 3,
 }
 
-/// What is known of a node.
+/// The last known votes and state of a node. The daemon's state dump logs the `Debug` form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeVotes {
-    /// How it stands.
     pub state: NodeState,
-    /// Its votes.
     pub votes: u32,
-    /// What it expects of the whole cluster.
+    /// The total votes that the node expects the cluster to have.
     pub expected_votes: u32,
-    /// See [`flags`].
-    pub flags: u32,
+    pub flags: NodeFlags,
 }
 
-/// What members of the ring say of their right to act, for those who did not act.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Vouching {
-    /// Somebody has come from other members than this node.
-    strangers: bool,
-    /// One of them acted where it came from.
-    acted: bool,
-    /// A member has decided that it acts in this ring.
-    acts: bool,
-    /// This node has brought its quorum along from the previous ring.
-    was_quorate: bool,
-}
-
-/// The service of one node.
+/// The votequorum service of one node.
 #[derive(Clone, Debug)]
 pub struct VoteQuorum {
     me: Node,
     config: Config,
+
+    // The options in effect. They differ from `config` if one option implies or disables another.
     two_node: bool,
     wait_for_all: bool,
-    /// Still waiting; meaningless without `wait_for_all`.
-    waiting: bool,
     last_man_standing: bool,
     tie_breaker: TieBreaker,
-    tracked: u32,
-    /// Writes of [`FILE`] that are not on disk yet.
-    unwritten: u32,
-    /// The last write of [`FILE`] failed, and it matters.
-    is_unkept: bool,
-    /// Expected votes below which allow_downscale does not go.
-    barrier: u32,
+
+    /// Every node that has sent node information, and always this node.
     nodes: BTreeMap<Node, NodeVotes>,
-    lowest: Option<Node>,
-    highest: Option<Node>,
+    device: DeviceState,
+    /// The votes that a partition needs.
     quorum: u32,
     quorate: bool,
+    /// Whether `wait_for_all` currently keeps this node from becoming quorate.
+    is_waiting_for_all: bool,
+    /// The expected votes that the configuration or an administrator last set. `allow_downscale`
+    /// does not calculate the quorum from fewer.
+    ev_barrier: u32,
+
+    /// The number in the tracking file, once the pending writes have completed.
+    tracked_votes: u32,
+    pending_writes: u32,
+    /// [VQ-13] A write of the tracking file has failed, and no later one has replaced it.
+    write_failed: bool,
+
+    ring: RingId,
     members: BTreeSet<Node>,
+    /// The members of the ring before `ring`, even if its synchronization was aborted.
     previous_members: BTreeSet<Node>,
     /// The members of the last synchronized ring in which this node was quorate.
-    last_quorate: BTreeSet<Node>,
-    /// The nodes that have run no resource manager since they booted.
+    last_quorate_members: BTreeSet<Node>,
+    /// The lowest and highest node IDs of the last quorate partition, compared as signed numbers.
+    lowest_node: Option<Node>,
+    highest_node: Option<Node>,
+    evidence: QuorumEvidence,
+    /// [VQ-7] The ring in which this process was paused, until a later ring is synchronized.
+    paused_in: Option<RingId>,
+    /// [VQ-17] The members that run no resource manager and no resources.
     idle: BTreeSet<Node>,
-    ring: RingId,
-    device: DeviceState,
+
     synchronizing: bool,
-    said: bool,
-    /// All members of the ring have said how they stand.
-    heard_all: bool,
-    /// What others say of this ring's right to act.
-    vouching: Vouching,
-    /// The process stood still in this ring, and no later one has been synchronized.
-    stale: Option<RingId>,
+    /// Whether this node has sent its node information in the current synchronization.
+    has_sent_sync_info: bool,
+    /// Whether the node information of all members of `ring` has been delivered.
+    all_reported: bool,
+
+    /// The local clients, with a tracker for each that has subscribed to changes.
     clients: BTreeMap<Conn, Option<Tracker>>,
     timers: TimerTable<Timer>,
     dropped: u64,
@@ -164,45 +174,46 @@ pub struct VoteQuorum {
 }
 
 impl VoteQuorum {
-    /// A node that has just started; `stored` is the content of [`FILE`].
+    /// Starts the service. `stored` is the content of the tracking file, if that exists.
     ///
     /// # Errors
-    /// The configuration contradicts itself.
-    pub fn new(me: Node, config: Config, stored: Option<&[u8]>) -> Result<Self, String> {
-        let resolved = config::resolve(&config, When::Start)?;
+    /// The quorum options are incomplete or contradictory [VQ-9].
+    pub fn new(me: Node, config: Config, stored: Option<&[u8]>) -> Result<Self, ConfigError> {
+        let resolved = config::resolve(&config, Phase::Startup)?;
         let own = NodeVotes {
             state: NodeState::Member,
             votes: 1,
             expected_votes: 0,
-            flags: flags::FIRST,
+            flags: NodeFlags::FIRST,
         };
+        let stored = stored.and_then(|bytes| bytes.try_into().ok());
         let mut this = Self {
             me,
             two_node: false,
             wait_for_all: false,
-            waiting: false,
             last_man_standing: config.last_man_standing,
             tie_breaker: TieBreaker::None,
-            tracked: stored.and_then(|bytes| bytes.try_into().ok()).map_or(0, u32::from_le_bytes),
-            unwritten: 0,
-            is_unkept: false,
-            barrier: 0,
             nodes: BTreeMap::from([(me, own)]),
-            lowest: None,
-            highest: None,
+            device: DeviceState::default(),
             quorum: 0,
             quorate: false,
+            is_waiting_for_all: false,
+            ev_barrier: 0,
+            tracked_votes: stored.map_or(0, u32::from_le_bytes),
+            pending_writes: 0,
+            write_failed: false,
+            ring: RingId { rep: Node(0), seq: 0 },
             members: BTreeSet::new(),
             previous_members: BTreeSet::new(),
-            last_quorate: BTreeSet::new(),
+            last_quorate_members: BTreeSet::new(),
+            lowest_node: None,
+            highest_node: None,
+            evidence: QuorumEvidence::default(),
+            paused_in: None,
             idle: BTreeSet::new(),
-            ring: RingId { rep: Node(0), seq: 0 },
-            device: DeviceState::default(),
             synchronizing: false,
-            said: false,
-            heard_all: false,
-            vouching: Vouching::default(),
-            stale: None,
+            has_sent_sync_info: false,
+            all_reported: false,
             clients: BTreeMap::new(),
             timers: TimerTable::new(),
             dropped: 0,
@@ -210,23 +221,24 @@ impl VoteQuorum {
             config,
         };
         this.publish("this_node_id", MapValue::U32(me.0));
-        if this.tracks() {
-            this.publish("ev_tracking_barrier", MapValue::U32(this.tracked));
+        if this.tracks_expected_votes() {
+            this.publish("ev_tracking_barrier", MapValue::U32(this.tracked_votes));
         }
-        this.apply(resolved);
+        this.apply_config(resolved);
         if this.config.highest_seen {
-            this.say_highest_seen();
+            this.warn_of_implicit_quorum();
         }
+        // [VQ-2] The end of the wait is not stored, so it begins at every start.
         if this.wait_for_all {
-            this.set_waiting(true);
+            this.set_waiting_for_all(true);
         }
-        this.recalculate(false, false);
-        this.say_node_info(me);
+        this.recalculate(Recalculation::NoDecrease);
+        this.send_node_info(me);
         Ok(this)
     }
 
-    /// The configuration was read again. What contradicts itself is logged, and
-    /// what cannot change while running does not.
+    /// [VQ-9] Applies a reloaded configuration. Options that are read only at startup keep their
+    /// values. If the result is invalid, the error is logged and all previous settings stay.
     pub fn reconfigure(&mut self, config: &Config) {
         let running = self.config.clone();
         self.config = Config {
@@ -243,171 +255,82 @@ impl VoteQuorum {
             let text = format!("quorum.{name} has changed, but takes effect only after a restart");
             self.log(Level::Warning, text);
         }
-        let device_registered = self.own().flags & flags::QDEVICE_REGISTERED != 0;
+        let device_registered = self.has_device();
         let old = *self.own();
-        match config::resolve(&self.config, When::Run { device_registered }) {
-            Ok(resolved) => self.apply(resolved),
-            Err(why) => {
+        match config::resolve(&self.config, Phase::Running { device_registered }) {
+            Ok(resolved) => self.apply_config(resolved),
+            Err(error) => {
                 self.config = running;
-                self.log(Level::Critical, format!("{why}; keeping the previous quorum settings"));
+                self.log(Level::Critical, format!("{error}; keeping the previous quorum settings"));
             }
         }
+        // Quorum is recalculated when these messages are delivered, in the same order on all nodes.
         let own = *self.own();
-        self.say_node_info(self.me);
-        self.say_node_info(Node(0));
+        self.send_node_info(self.me);
+        self.send_node_info(DEVICE_NODE);
         if own.votes != old.votes {
-            self.say_reconfigure(Param::NodeVotes, self.me, own.votes);
+            self.send_reconfigure(Param::NodeVotes, self.me, own.votes);
         }
         if own.expected_votes != old.expected_votes {
-            self.say_reconfigure(Param::ExpectedVotes, self.me, own.expected_votes);
+            self.send_reconfigure(Param::ExpectedVotes, self.me, own.expected_votes);
         }
     }
 
-    /// The administrator does not want to wait for all any more, on any node.
+    /// [VQ-2] Ends the wait of `wait_for_all` on all members, at an administrator's request.
     pub fn cancel_wait_for_all(&mut self) {
-        self.say_reconfigure(Param::CancelWaitForAll, self.me, 0);
+        self.send_reconfigure(Param::CancelWaitForAll, self.me, 0);
     }
 
-    /// This node leaves in good order: with allow_downscale the others need not
-    /// count with it.
+    /// [VQ-11] With `allow_downscale`, announces a clean shutdown, so that the other members stop
+    /// expecting this node's votes.
     pub fn leave(&mut self) {
         if self.config.allow_downscale {
-            self.own_mut().flags |= flags::LEAVING;
-            self.say_node_info(self.me);
+            self.own_mut().flags.insert(NodeFlags::LEAVING);
+            self.send_node_info(self.me);
         }
     }
 
-    /// The oldest write of [`FILE`] has ended, well or not.
-    pub fn persisted(&mut self, now: Now, written: bool) {
-        self.unwritten = self.unwritten.saturating_sub(1);
-        if self.config.highest_seen {
-            self.highest_seen_written(now, written);
-        } else if !written {
-            let text = format!(
-                "Cannot write {FILE}: a minority may become quorate after all nodes restart. \
-                 Check the disk of the state directory"
-            );
-            self.log(Level::Warning, text);
-        }
-        if !self.awaits_disk() {
-            self.recalculate(false, false);
-        }
-    }
-
-    /// Whether the highest number of votes is kept on disk.
-    fn tracks(&self) -> bool {
-        let config = &self.config;
-        config.expected_votes_tracking || config.allow_downscale || config.highest_seen
-    }
-
-    /// Whether this partition may act.
     pub fn is_quorate(&self) -> bool {
         self.quorate
     }
 
-    /// Votes that are needed.
+    /// The votes that a partition needs.
     pub fn quorum(&self) -> u32 {
         self.quorum
     }
 
-    /// What is known of each node.
+    /// All known nodes, including those that have left.
     pub fn nodes(&self) -> &BTreeMap<Node, NodeVotes> {
         &self.nodes
     }
 
-    /// How many messages were malformed or made no sense.
+    /// The number of ring messages that were dropped as invalid.
     pub fn dropped(&self) -> u64 {
         self.dropped
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
 
-    /// When [`VoteQuorum::handle_timeout`] wants to be called.
     pub fn poll_timeout(&self) -> Option<Mono> {
         self.timers.next()
     }
 
-    /// Handles one timer that is due; gives which it was.
+    /// Handles one timer that is due, and returns it.
     pub fn handle_timeout(&mut self, now: Now) -> Option<Timer> {
         let timer = self.timers.pop_due(now.mono);
         match timer {
-            Some(Timer::LastMan) => self.last_man_window_over(now),
-            Some(Timer::Device) => self.device_silent(),
-            Some(Timer::Rewrite) => self.rewrite_highest_seen(),
+            Some(Timer::LastManStanding) => self.on_last_man_standing_timeout(now),
+            Some(Timer::Device) => self.on_device_timeout(),
+            Some(Timer::RetryWrite) => self.retry_write(),
             None => {}
         }
         timer
     }
 
-    /// A message of this service was delivered.
-    pub fn deliver(&mut self, from: Node, bytes: &[u8]) {
-        let taken = match Message::decode(bytes) {
-            Ok(Message::NodeInfo { ring: Some(ring), .. }) if self.is_outdated(ring) => true,
-            Ok(Message::NodeInfo { node, votes, expected_votes, flags, .. }) => {
-                let flags = self.take_idle_flag(from, node, flags);
-                let told = NodeVotes { state: NodeState::Member, votes, expected_votes, flags };
-                self.node_info(from, node, told)
-            }
-            Ok(Message::Reconfigure { node, value, param }) => {
-                self.reconfigured(from, node, value, param);
-                true
-            }
-            Ok(Message::Device { register, name }) => {
-                self.device_message(from, register, &name);
-                true
-            }
-            Ok(Message::RenameDevice { old, new }) => {
-                self.rename_device(&old, new);
-                true
-            }
-            Err(_) => false,
-        };
-        if !taken {
-            self.dropped += 1;
-            self.log(Level::Warning, format!("Dropping an invalid votequorum message from {from}"));
-        }
-    }
-
-    fn own(&self) -> &NodeVotes {
-        &self.nodes[&self.me]
-    }
-
-    fn own_mut(&mut self) -> &mut NodeVotes {
-        self.nodes.get_mut(&self.me).expect("this node is always known")
-    }
-
-    fn log(&mut self, level: Level, text: String) {
-        self.out.push_back(Output::Log { part: PART, level, text });
-    }
-
-    fn publish(&mut self, key: &str, value: MapValue) {
-        let key = format!("runtime.votequorum.{key}");
-        self.out.push_back(Output::MapSet { key, value });
-    }
-
-    fn say(&mut self, message: &Message) {
-        self.out.push_back(mcast(message.encode()));
-    }
-
-    /// Says how a node stands; node 0 is the quorum device.
-    fn say_node_info(&mut self, node: Node) {
-        let known =
-            if node.0 == 0 { Some(self.device.info()) } else { self.nodes.get(&node).copied() };
-        let Some(NodeVotes { votes, expected_votes, flags, .. }) = known else { return };
-        let ring = (self.heard_all && !self.synchronizing).then_some(self.ring.seq);
-        let flags = flags | self.idle_flag(node);
-        self.say(&Message::NodeInfo { node, votes, expected_votes, flags, ring });
-    }
-
-    fn say_reconfigure(&mut self, param: Param, node: Node, value: u32) {
-        self.say(&Message::Reconfigure { node, value, param });
-    }
-
-    /// Takes over a configuration that goes together.
-    fn apply(&mut self, resolved: Resolved) {
+    /// Sets the effective options, and this node's votes and expected votes.
+    fn apply_config(&mut self, resolved: Resolved) {
         for (level, text) in resolved.warnings {
             self.log(level, text);
         }
@@ -419,54 +342,70 @@ impl VoteQuorum {
             self.device.votes = 0;
         }
         self.device.votes = resolved.device_votes.unwrap_or(self.device.votes);
-        let expected = self.expected_at_least(resolved.listed_votes);
-        let listed = self.config.nodes.map(|nodes| (nodes.own_votes, resolved.listed_votes));
-        let votes = listed.map_or(self.config.votes.unwrap_or(1), |(own, _)| own);
+
+        let expected = self.explicit_expected_votes(resolved.nodelist_votes);
+        let nodelist = self.config.nodes.map(|nodes| (nodes.own_votes, resolved.nodelist_votes));
+        let votes = nodelist.map_or(self.config.votes.unwrap_or(1), |(own, _)| own);
         let own = self.own_mut();
         own.votes = votes;
-        own.expected_votes = listed.map_or(own.expected_votes, |(_, all)| all);
+        own.expected_votes = nodelist.map_or(own.expected_votes, |(_, total)| total);
         if expected > 0 {
             own.expected_votes = expected;
         }
-        self.barrier = self.own().expected_votes;
-        self.publish_configuration();
-        if !self.wait_for_all && self.waiting {
-            self.set_waiting(false);
+        self.ev_barrier = self.own().expected_votes;
+        self.publish_config();
+        if !self.wait_for_all && self.is_waiting_for_all {
+            self.set_waiting_for_all(false);
         }
     }
 
-    /// What is expected of the whole cluster; 0: what the nodelist says.
-    fn expected_at_least(&self, listed_votes: u32) -> u32 {
+    /// The expected votes that override the nodelist's sum, or 0 if that sum applies.
+    fn explicit_expected_votes(&self, nodelist_votes: u32) -> u32 {
         let configured = self.config.expected_votes.unwrap_or(0);
         if self.config.highest_seen {
-            return self.expect_highest_seen();
+            return self.highest_seen_votes();
         }
-        if !self.tracks() || self.tracked == 0 {
+        if !self.tracks_expected_votes() || self.tracked_votes == 0 {
             return configured;
         }
         // [VQ-6] A number that was stored before nodes were added must not lower the quorum.
-        self.tracked.max(if configured == 0 { listed_votes } else { configured })
+        self.tracked_votes.max(if configured == 0 { nodelist_votes } else { configured })
     }
 
-    fn publish_configuration(&mut self) {
+    fn publish_config(&mut self) {
         self.publish("two_node", MapValue::U8(self.two_node.into()));
         if self.config.auto_tie_breaker {
-            self.publish("atb_type", MapValue::U32(self.tie_breaker.number()));
+            self.publish("atb_type", MapValue::U32(self.tie_breaker.atb_type()));
         }
-        self.publish("ev_barrier", MapValue::U32(self.barrier));
+        self.publish("ev_barrier", MapValue::U32(self.ev_barrier));
         if self.config.device.is_some() {
-            let can = MapValue::U8(self.device.can_operate.into());
-            self.publish("qdevice_can_operate", can);
+            let can_operate = MapValue::U8(self.device.can_operate.into());
+            self.publish("qdevice_can_operate", can_operate);
         }
     }
 
-    fn set_waiting(&mut self, waiting: bool) {
-        self.waiting = waiting;
-        let own = self.own_mut();
-        own.flags &= !flags::WAIT_FOR_ALL;
-        if waiting {
-            own.flags |= flags::WAIT_FOR_ALL;
-        }
-        self.publish("wait_for_all_status", MapValue::U8(waiting.into()));
+    fn own(&self) -> &NodeVotes {
+        &self.nodes[&self.me]
+    }
+
+    fn own_mut(&mut self) -> &mut NodeVotes {
+        self.nodes.get_mut(&self.me).expect("this node is always known")
+    }
+
+    /// The nodes whose votes count. During a synchronization, this lacks the newcomers that have
+    /// not sent their node information yet.
+    fn voters(&self) -> impl Iterator<Item = (Node, &NodeVotes)> {
+        let nodes = self.nodes.iter().map(|(node, info)| (*node, info));
+        nodes.filter(|(_, info)| info.state == NodeState::Member)
+    }
+
+    fn log(&mut self, level: Level, text: String) {
+        self.out.push_back(Output::Log { part: SUBSYSTEM, level, text });
+    }
+
+    /// Sets the cmap key `runtime.votequorum.KEY`.
+    fn publish(&mut self, key: &str, value: MapValue) {
+        let key = format!("runtime.votequorum.{key}");
+        self.out.push_back(Output::MapSet { key, value });
     }
 }

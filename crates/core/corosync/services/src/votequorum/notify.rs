@@ -1,68 +1,54 @@
-//! What clients of votequorum are told.
+//! Sends votequorum's events to the local clients that track it.
 
-use corosync_proto::{Layout, Output, Status, event};
-use sansio::edge::Conn;
+use corosync_proto::Output;
+use corosync_proto::votequorum::{
+    ExpectedVotesNotification, NodeListNotification, QuorumNotification,
+};
+use sansio::edge::{Conn, Frame};
 
-use crate::votequorum::VoteQuorum;
-use crate::votequorum::message::flags;
+use super::{DEVICE_NODE, VoteQuorum};
 
-const QUORUM: i32 = 3;
-const EXPECTED_VOTES: i32 = 4;
-const NODELIST: i32 = 5;
-
-/// A client that wants to be told, and the number it gave for that.
+/// A client's subscription to changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Tracker {
-    pub(crate) context: u64,
+pub(super) struct Tracker {
+    /// The number that the client gave in its request. Each event returns it.
+    pub(super) context: u64,
 }
 
 impl VoteQuorum {
-    fn trackers(&self) -> Vec<(Conn, Tracker)> {
-        self.clients.iter().filter_map(|(conn, tracker)| Some((*conn, (*tracker)?))).collect()
+    pub(super) fn notify_quorum(&mut self) {
+        self.notify_trackers(Self::quorum_event);
     }
 
-    pub(crate) fn tell_quorum(&mut self) {
-        for (conn, tracker) in self.trackers() {
-            let told = self.quorum_event(conn, tracker.context);
-            self.out.push_back(told);
+    pub(super) fn notify_node_list(&mut self) {
+        self.notify_trackers(Self::node_list_event);
+    }
+
+    pub(super) fn notify_expected_votes(&mut self) {
+        let expected_votes = self.own().expected_votes;
+        self.notify_trackers(|_, context| {
+            ExpectedVotesNotification { context, expected_votes }.encode()
+        });
+    }
+
+    fn notify_trackers(&mut self, event: impl Fn(&Self, u64) -> Frame) {
+        let trackers: Vec<(Conn, Tracker)> =
+            self.clients.iter().filter_map(|(conn, tracker)| Some((*conn, (*tracker)?))).collect();
+        for (conn, tracker) in trackers {
+            let frame = event(self, tracker.context);
+            self.out.push_back(Output::Frame { conn, frame });
         }
     }
 
-    pub(crate) fn tell_nodelist(&mut self) {
-        for (conn, tracker) in self.trackers() {
-            let told = self.nodelist_event(conn, tracker.context);
-            self.out.push_back(told);
-        }
+    pub(super) fn quorum_event(&self, context: u64) -> Frame {
+        let nodes = self.nodes.iter().map(|(node, info)| (*node, info.state as u32));
+        // The quorum device has no state.
+        let nodes = nodes.chain(self.has_device().then_some((DEVICE_NODE, 0))).collect();
+        QuorumNotification { context, quorate: self.quorate, nodes }.encode()
     }
 
-    pub(crate) fn tell_expected_votes(&mut self) {
-        let expected = self.own().expected_votes;
-        for (conn, tracker) in self.trackers() {
-            let body = Layout::response(40).u64(24, tracker.context).u32(32, expected).finish();
-            self.out.push_back(event(conn, EXPECTED_VOTES, Status::Ok, body));
-        }
-    }
-
-    pub(crate) fn quorum_event(&self, conn: Conn, context: u64) -> Output {
-        let mut list: Vec<u8> = Vec::new();
-        let mut count = self.nodes.len();
-        for (node, known) in &self.nodes {
-            list.extend(node.0.to_le_bytes());
-            list.extend((known.state as u32).to_le_bytes());
-        }
-        if self.own().flags & flags::QDEVICE_REGISTERED != 0 {
-            // The device has the number 0 and no state of its own.
-            list.extend([0; 8]);
-            count += 1;
-        }
-        let layout = Layout::response(48).u32(24, self.quorate.into()).u64(32, context);
-        let body = layout.count(40, count).then(&list).finish();
-        event(conn, QUORUM, Status::Ok, body)
-    }
-
-    pub(crate) fn nodelist_event(&self, conn: Conn, context: u64) -> Output {
-        let layout = Layout::response(56).u64(24, context).ring(32, self.ring);
-        let body = layout.count(48, self.members.len()).then_nodes(&self.members).finish();
-        event(conn, NODELIST, Status::Ok, body)
+    pub(super) fn node_list_event(&self, context: u64) -> Frame {
+        let members = self.members.iter().copied().collect();
+        NodeListNotification { context, ring: self.ring, members }.encode()
     }
 }

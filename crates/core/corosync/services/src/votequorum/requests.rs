@@ -1,45 +1,19 @@
-//! Requests of clients of votequorum.
+//! Handles the requests of votequorum's local clients.
 
-use corosync_proto::{Layout, Status, View, response};
+use corosync_proto::quorum::TrackFlags;
+use corosync_proto::votequorum::{self, InfoFlags, NodeInfo, Request, RequestId};
+use corosync_proto::{Output, Status};
 use sansio::Now;
-use sansio::cluster::{Node, RingId};
+use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Frame, Level};
-use sansio::wire::Malformed;
 
-use crate::votequorum::config::TieBreaker;
-use crate::votequorum::device::Poll;
-use crate::votequorum::message::{DEVICE_NAME, Param, flags};
-use crate::votequorum::notify::Tracker;
-use crate::votequorum::{NodeState, NodeVotes, VoteQuorum};
-
-const GETINFO: i32 = 0;
-const SETEXPECTED: i32 = 1;
-const SETVOTES: i32 = 2;
-const TRACKSTART: i32 = 3;
-const TRACKSTOP: i32 = 4;
-const QDEVICE_REGISTER: i32 = 5;
-const QDEVICE_UNREGISTER: i32 = 6;
-const QDEVICE_UPDATE: i32 = 7;
-const QDEVICE_POLL: i32 = 8;
-const QDEVICE_MASTER_WINS: i32 = 9;
-
-/// How many requests there are; higher ids do not exist.
-pub const REQUESTS: i32 = 10;
-
-const STATUS_ANSWER: i32 = 0;
-const GETINFO_ANSWER: i32 = 1;
-
-pub(crate) const TRACK_CURRENT: u32 = 1;
-pub(crate) const TRACK_CHANGES: u32 = 2;
-pub(crate) const TRACK_CHANGES_ONLY: u32 = 4;
+use super::{NodeFlags, NodeVotes, Param, TieBreaker, Tracker, VoteQuorum};
 
 impl VoteQuorum {
-    /// A client has connected.
     pub fn accepted(&mut self, conn: Conn) {
         self.clients.insert(conn, None);
     }
 
-    /// A client has gone.
     pub fn closed(&mut self, conn: Conn) {
         self.clients.remove(&conn);
         if self.device.registering == Some(conn) {
@@ -47,153 +21,144 @@ impl VoteQuorum {
         }
     }
 
-    /// Serves a request.
     pub fn request(&mut self, now: Now, conn: Conn, frame: &Frame) {
         if frame.channel != Channel::Request || !self.clients.contains_key(&conn) {
             return;
         }
-        let view = View::request(&frame.body);
-        match self.serve(now, conn, frame.id, &view) {
-            Ok(Some(status)) => self.answer(conn, status),
-            Ok(None) => {}
-            Err(why) => {
-                let text = format!("Invalid request {} from a votequorum client: {why}", frame.id);
+        match RequestId::from_code(frame.id).map(|id| Request::decode(id, &frame.body)) {
+            Some(Ok(request)) => self.execute(now, conn, request),
+            Some(Err(error)) => {
+                let text =
+                    format!("Invalid request {} from a votequorum client: {error}", frame.id);
                 self.log(Level::Warning, text);
-                self.answer(conn, Status::InvalidParam);
+                self.reply(conn, Status::InvalidParam);
             }
+            None => self.reply(conn, Status::InvalidParam),
         }
     }
 
-    /// None: answered already, or later.
-    fn serve(
-        &mut self,
-        now: Now,
-        conn: Conn,
-        id: i32,
-        view: &View<'_>,
-    ) -> Result<Option<Status>, Malformed> {
-        let name = || view.text(16, DEVICE_NAME, "a device's name");
-        Ok(match id {
-            GETINFO => {
-                self.info(conn, Node(view.u32(16, "a node")?));
-                None
+    fn execute(&mut self, now: Now, conn: Conn, request: Request<'_>) {
+        // The decoder has checked that device names are UTF-8, so nothing is lost.
+        let text = String::from_utf8_lossy;
+        let status = match request {
+            Request::GetInfo { node } => return self.get_info(conn, node),
+            Request::SetExpected { votes } => self.set_expected(votes),
+            Request::SetVotes { node, votes } => self.set_votes(node, votes),
+            Request::TrackStart { context, flags } => self.track_start(conn, context, flags),
+            Request::TrackStop => self.track_stop(conn),
+            Request::DeviceRegister { name } => match self.register_device(conn, &text(name)) {
+                Some(status) => status,
+                None => return,
+            },
+            Request::DeviceUnregister { name } => self.unregister_device(&text(name)),
+            Request::DeviceUpdate { old_name, new_name } => {
+                self.update_device(&text(old_name), &text(new_name))
             }
-            SETEXPECTED => Some(self.set_expected(view.u32(16, "expected votes")?)),
-            SETVOTES => {
-                let node = Node(view.u32(20, "a node")?);
-                Some(self.set_votes(node, view.u32(16, "votes")?))
+            Request::DevicePoll { name, cast_vote, ring } => {
+                self.poll_device(now, &text(name), cast_vote, ring)
             }
-            TRACKSTART => {
-                Some(self.track(conn, view.u64(16, "a context")?, view.u32(24, "flags")?))
-            }
-            TRACKSTOP => Some(self.untrack(conn)),
-            QDEVICE_REGISTER => self.register_device(conn, name()?),
-            QDEVICE_UNREGISTER => Some(self.unregister_device(name()?)),
-            QDEVICE_UPDATE => {
-                let new = view.text(16 + DEVICE_NAME, DEVICE_NAME, "a device's name")?;
-                Some(self.update_device(name()?, new))
-            }
-            QDEVICE_POLL => {
-                let rep = Node(view.u32(280, "a representative")?);
-                let ring = RingId { rep, seq: view.u64(288, "a ring's sequence")? };
-                let cast_vote = view.u32(272, "a vote")? != 0;
-                Some(self.poll_device(now, &Poll { name: name()?, cast_vote, ring }))
-            }
-            QDEVICE_MASTER_WINS => {
-                Some(self.set_master_wins(name()?, view.u32(272, "a switch")? != 0))
-            }
-            _ => Some(Status::InvalidParam),
-        })
-    }
-
-    pub(crate) fn answer(&mut self, conn: Conn, status: Status) {
-        self.out.push_back(response(conn, STATUS_ANSWER, status, Vec::new()));
-    }
-
-    fn info(&mut self, conn: Conn, node: Node) {
-        let node = if node.0 == 0 { self.me } else { node };
-        let layout = Layout::response(320);
-        let (status, layout) = match self.nodes.get(&node) {
-            Some(known) => (Status::Ok, self.write_info(layout, node, known)),
-            None => (Status::NotExist, layout),
+            Request::DeviceMasterWins { name, allow } => self.set_master_wins(&text(name), allow),
         };
-        self.out.push_back(response(conn, GETINFO_ANSWER, status, layout.finish()));
+        self.reply(conn, status);
     }
 
-    fn write_info(&self, layout: Layout, node: Node, known: &NodeVotes) -> Layout {
-        let present = self.nodes.values().filter(|node| node.state == NodeState::Member);
-        let highest = present.clone().map(|node| node.expected_votes).max().unwrap_or(0);
-        let mut total = present.fold(0u32, |sum, node| sum.saturating_add(node.votes));
-        if known.flags & flags::QDEVICE_CAST_VOTE != 0 {
-            total = total.saturating_add(self.device.votes);
+    pub(super) fn reply(&mut self, conn: Conn, status: Status) {
+        self.out.push_back(Output::Frame { conn, frame: votequorum::ack(status) });
+    }
+
+    fn get_info(&mut self, conn: Conn, node: Node) {
+        let node = if node.0 == 0 { self.me } else { node };
+        let frame = match self.nodes.get(&node) {
+            Some(info) => self.node_info(node, info).encode(),
+            None => NodeInfo::error(Status::NotExist),
+        };
+        self.out.push_back(Output::Frame { conn, frame });
+    }
+
+    fn node_info(&self, node: Node, info: &NodeVotes) -> NodeInfo {
+        let (mut total_votes, _) = self.member_votes();
+        if info.flags.contains(NodeFlags::QDEVICE_CAST_VOTE) {
+            total_votes = total_votes.saturating_add(self.device.votes);
         }
-        let layout = layout.u32(24, node.0).u32(28, known.state as u32).u32(32, known.votes);
-        let layout = layout.u32(36, known.expected_votes).u32(40, highest).u32(44, total);
-        let layout = layout.u32(48, self.quorum).u32(52, self.info_flags(known));
-        layout.u32(56, self.device.votes).text(60, DEVICE_NAME, &self.device.name)
+        NodeInfo {
+            node_id: node.0,
+            state: info.state as u32,
+            votes: info.votes,
+            expected_votes: info.expected_votes,
+            highest_expected: self.highest_expected_votes(),
+            total_votes,
+            quorum: self.quorum,
+            flags: self.info_flags(info.flags),
+            device_votes: self.device.votes,
+            device_name: self.device.name.clone().into_bytes(),
+        }
     }
 
-    fn info_flags(&self, known: &NodeVotes) -> u32 {
-        let of_node = |flag| known.flags & flag != 0;
-        let all = [
-            self.two_node,
-            self.quorate,
-            self.wait_for_all,
-            self.last_man_standing,
-            self.tie_breaker != TieBreaker::None,
-            self.config.allow_downscale,
-            of_node(flags::QDEVICE_REGISTERED),
-            of_node(flags::QDEVICE_ALIVE),
-            of_node(flags::QDEVICE_CAST_VOTE),
-            of_node(flags::QDEVICE_MASTER_WINS),
+    fn info_flags(&self, node: NodeFlags) -> InfoFlags {
+        let flags = [
+            (InfoFlags::TWO_NODE, self.two_node),
+            (InfoFlags::QUORATE, self.quorate),
+            (InfoFlags::WAIT_FOR_ALL, self.wait_for_all),
+            (InfoFlags::LAST_MAN_STANDING, self.last_man_standing),
+            (InfoFlags::AUTO_TIE_BREAKER, self.tie_breaker != TieBreaker::None),
+            (InfoFlags::ALLOW_DOWNSCALE, self.config.allow_downscale),
+            (InfoFlags::DEVICE_REGISTERED, node.contains(NodeFlags::QDEVICE_REGISTERED)),
+            (InfoFlags::DEVICE_ALIVE, node.contains(NodeFlags::QDEVICE_ALIVE)),
+            (InfoFlags::DEVICE_CAST_VOTE, node.contains(NodeFlags::QDEVICE_CAST_VOTE)),
+            (InfoFlags::DEVICE_MASTER_WINS, node.contains(NodeFlags::QDEVICE_MASTER_WINS)),
         ];
-        all.iter().enumerate().fold(0, |sum, (bit, set)| sum | u32::from(*set) << bit)
+        flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag).collect()
     }
 
-    /// Refused: fewer than are there, or so many that quorum would be lost.
+    /// [VQ-11] Refuses a number below the votes present, which cannot be the cluster's size, and a
+    /// number that would cost this partition its quorum and so stop its resources.
     fn set_expected(&mut self, expected: u32) -> Status {
-        let downscale = std::mem::take(&mut self.config.allow_downscale);
+        // The new number replaces the floor of `allow_downscale`, so check it without that floor.
+        let allow_downscale = std::mem::take(&mut self.config.allow_downscale);
         let (quorum, votes) = self.calculate(true, expected);
-        self.config.allow_downscale = downscale;
+        self.config.allow_downscale = allow_downscale;
         if expected < votes || (self.quorate && quorum > votes) {
             return Status::InvalidParam;
         }
-        self.expect_of_members(expected);
-        self.say_reconfigure(Param::ExpectedVotes, self.me, expected);
+        self.set_members_expected_votes(expected);
+        self.send_reconfigure(Param::ExpectedVotes, self.me, expected);
         Status::Ok
     }
 
+    /// [VQ-11] Refuses a change after which the votes present would not reach the quorum, or the
+    /// quorum would be less than half of them.
     fn set_votes(&mut self, node: Node, votes: u32) -> Status {
         let node = if node.0 == 0 { self.me } else { node };
-        let Some(known) = self.nodes.get_mut(&node) else { return Status::NameNotFound };
-        let saved = std::mem::replace(&mut known.votes, votes);
+        let Some(info) = self.nodes.get_mut(&node) else { return Status::NameNotFound };
+        let old_votes = std::mem::replace(&mut info.votes, votes);
         let (quorum, total) = self.calculate(true, 0);
         if quorum < total / 2 || quorum > total {
-            if let Some(known) = self.nodes.get_mut(&node) {
-                known.votes = saved;
+            if let Some(info) = self.nodes.get_mut(&node) {
+                info.votes = old_votes;
             }
             return Status::InvalidParam;
         }
-        self.say_reconfigure(Param::NodeVotes, node, votes);
+        self.send_reconfigure(Param::NodeVotes, node, votes);
         Status::Ok
     }
 
-    fn track(&mut self, conn: Conn, context: u64, wanted: u32) -> Status {
-        if wanted & (TRACK_CURRENT | TRACK_CHANGES) != 0 {
-            let now = [self.nodelist_event(conn, context), self.quorum_event(conn, context)];
-            self.out.extend(now);
+    /// A client that already tracks still gets the current state, and then an error.
+    fn track_start(&mut self, conn: Conn, context: u64, flags: TrackFlags) -> Status {
+        if flags.wants_current_state() {
+            let events = [self.node_list_event(context), self.quorum_event(context)];
+            self.out.extend(events.map(|frame| Output::Frame { conn, frame }));
         }
         let Some(tracker) = self.clients.get_mut(&conn) else { return Status::Library };
         if tracker.is_some() {
             return Status::Exist;
         }
-        if wanted & (TRACK_CHANGES | TRACK_CHANGES_ONLY) != 0 {
+        if flags.wants_changes() {
             *tracker = Some(Tracker { context });
         }
         Status::Ok
     }
 
-    fn untrack(&mut self, conn: Conn) -> Status {
+    fn track_stop(&mut self, conn: Conn) -> Status {
         let tracker = self.clients.get_mut(&conn).and_then(Option::take);
         if tracker.is_some() { Status::Ok } else { Status::NotExist }
     }

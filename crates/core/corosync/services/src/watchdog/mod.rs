@@ -1,18 +1,17 @@
-//! The services mon and wd: resources of a node that are watched.
+//! The mon and wd services, which monitor a node's resources and reset it when one fails.
 //!
-//! A resource is what stands in the map below `resources.TYPE.NAME.`: whoever
-//! looks after it writes `state` and `last_updated` there, and says in
-//! `recovery` what is to be done when it fails or is not heard of. Mon looks
-//! after two of the machine's own, its load and its memory; libsam writes those
-//! of processes. Wd watches them all, and the machine's watchdog with them.
+//! A resource here is a set of cmap keys below `resources.TYPE.NAME.`, and not a Pacemaker
+//! resource. Its owner updates `state` and `last_updated`, and sets in `recovery` what to do if it
+//! fails or stops reporting. mon owns two system resources, the load and the memory use. libsam
+//! owns those of processes. wd checks them all, and tickles the hardware watchdog.
 //!
 //! ```text
 //!   machine ─▶ mon ─┐
 //!   libsam ─────────┴▶ map ─▶ wd ─▶ watchdog, reboot
 //! ```
 //!
-//! The map is the daemon's and lent for each call. Source of the behaviour:
-//! Corosync 3.1.7 and `sam_initialize(3)`.
+//! The daemon owns the map, and lends it for each call. The behaviour follows Corosync 3.1.7 and
+//! `sam_initialize(3)`.
 
 mod mon;
 #[cfg(test)]
@@ -21,38 +20,36 @@ mod wd;
 
 use std::collections::VecDeque;
 
-use crate::cmap::{Event, Notice, PREFIX, Store, Tracker};
+use crate::cmap::{Notice, Store, TrackFlags, Tracker};
 use sansio::edge::{Level, Machine, Reset, Watchdog};
 use sansio::{Mono, Now};
 
 use mon::Mon;
 use wd::Wd;
 
-/// What is to be done.
+/// An action that the services request from the daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Read how the machine is; answered by [`Resources::read`].
+    /// Sample the load and the memory use, and pass them to [`ResourceWatchdog::on_sample`].
     ReadMachine,
-    /// Do this with the machine's watchdog.
+    /// Send this command to the watchdog device.
     Watchdog(Watchdog),
-    /// A resource has failed that the machine is not to outlive.
+    /// Reboot or power off, because a resource with that recovery has failed.
     Reset(Reset),
-    /// Say something to the administrator.
+    /// Write a line to the log.
     Log {
-        /// The service that speaks.
+        /// The subsystem's name in the log.
         part: &'static str,
-        /// How important it is.
         level: Level,
-        /// What.
         text: String,
     },
 }
 
-const PREFIX_OF_ALL: &str = "resources.";
-const ANY: i32 = Event::Add as i32 | Event::Modify as i32 | Event::Delete as i32;
+const RESOURCES_PREFIX: &str = "resources.";
 
-/// Both services of one node.
+/// The mon and wd services of one node.
 #[derive(Clone, Debug)]
+#[deprecated = "later:Resources=ResourceWatchdog"]
 pub struct Resources {
     tracker: Tracker,
     mon: Mon,
@@ -61,68 +58,68 @@ pub struct Resources {
 }
 
 impl Resources {
-    /// On a map that has the configuration's keys.
+    /// Starts the services. `store` must already have the configuration's keys.
     pub fn new(now: Now, store: &mut Store) -> Self {
         let mut out = VecDeque::new();
         let mon = Mon::new(now, store, &mut out);
         let wd = Wd::new(now, store, &mut out);
-        // All flags are known ones.
-        let tracker = store.track(Some(PREFIX_OF_ALL), ANY | PREFIX).expect("known flags");
+        let flags = TrackFlags::ALL_EVENTS | TrackFlags::PREFIX;
+        let tracker = store.track(Some(RESOURCES_PREFIX), flags).expect("known flags");
         Self { tracker, mon, wd, out }
     }
 
-    /// Whether a notice of the map is for these services.
+    /// Whether a notice is for these services' tracker.
     pub fn tracks(&self, notice: &Notice) -> bool {
         notice.tracker == self.tracker
     }
 
-    /// A key has changed, by whomever.
+    /// Handles a change of a key below `resources.`, including one that these services made.
+    #[deprecated = "later:changed=on_key_changed"]
     pub fn changed(&mut self, now: Now, notice: &Notice, store: &mut Store) {
-        self.mon.changed(now, notice, store, &mut self.out);
-        self.wd.changed(now, notice, store, &mut self.out);
+        self.mon.on_key_changed(now, notice, store, &mut self.out);
+        self.wd.on_key_changed(now, notice, store, &mut self.out);
     }
 
-    /// How the machine is.
+    /// Handles the result of [`Output::ReadMachine`].
+    #[deprecated = "later:read=on_sample"]
     pub fn read(&mut self, now: Now, machine: Machine, store: &mut Store) {
-        self.mon.read(now, machine, store);
+        self.mon.on_sample(now, machine, store);
     }
 
-    /// The daemon ends in good order: the watchdog rests.
+    /// Disarms the watchdog at a clean shutdown.
+    #[deprecated = "later:end=shut_down"]
     pub fn end(&mut self) {
-        self.wd.end(&mut self.out);
+        self.wd.shut_down(&mut self.out);
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
 
-    /// When [`Resources::handle_timeout`] wants to be called.
     pub fn poll_timeout(&self) -> Option<Mono> {
         self.mon.poll_timeout().into_iter().chain(self.wd.poll_timeout()).min()
     }
 
-    /// Handles what is due.
+    /// Handles all timers that are due.
     pub fn handle_timeout(&mut self, now: Now, store: &mut Store) {
         self.mon.handle_timeout(now, &mut self.out);
         self.wd.handle_timeout(now, store, &mut self.out);
     }
 }
 
-/// A log line.
-fn say(out: &mut VecDeque<Output>, part: &'static str, level: Level, text: String) {
+fn log(out: &mut VecDeque<Output>, part: &'static str, level: Level, text: String) {
     out.push_back(Output::Log { part, level, text });
 }
 
-/// Sets a key below `resources.`; such names are always valid.
-fn set(store: &mut Store, key: &str, value: crate::cmap::Value) {
-    // A resource's name from a tool may be as long as a key can be: then there
-    // is no room for another of its keys, and nobody could read it either.
+/// Sets a key below `resources.`.
+fn set_key(store: &mut Store, key: &str, value: crate::cmap::Value) {
+    // This fails only if a client has chosen a resource name so long that the key would exceed the
+    // limit. No client could read that key either.
     let _ = store.set(key, value);
 }
 
-/// A number of milliseconds, as the file writes it (a text) or as tools do.
-fn number(store: &Store, key: &str) -> Option<u64> {
+/// Reads a number that is stored as a string, as in corosync.conf, or as a `u64`, as tools do.
+fn read_number(store: &Store, key: &str) -> Option<u64> {
     let value = store.value(key)?;
     value.as_u64().or_else(|| value.as_text()?.trim().parse().ok())
 }

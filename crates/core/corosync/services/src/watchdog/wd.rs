@@ -1,4 +1,4 @@
-//! Wd: acts when a resource has failed or is not heard of.
+//! The wd service, which runs a resource's recovery when it fails or stops reporting.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -7,41 +7,41 @@ use crate::cmap::{Event, Notice, Store, Value};
 use sansio::edge::{Level, Reset, Watchdog};
 use sansio::{Mono, Now};
 
-use crate::watchdog::{Output, PREFIX_OF_ALL, number, say, set};
+use crate::watchdog::{Output, RESOURCES_PREFIX, log, read_number, set_key};
 
-const PART: &str = "WD";
-const DEVICE: &str = "resources.watchdog_device";
-const TIMEOUT: &str = "resources.watchdog_timeout";
+const SUBSYSTEM: &str = "WD";
+const DEVICE_KEY: &str = "resources.watchdog_device";
+const TIMEOUT_KEY: &str = "resources.watchdog_timeout";
 const DEFAULT_TIMEOUT_S: u32 = 6;
-const TIMEOUTS_S: std::ops::RangeInclusive<u32> = 2..=120;
-const CHECK_MS: u64 = 6000;
-const CHECKS_MS: std::ops::RangeInclusive<u64> = 500..=120_000;
-/// Types of resources that are found while the daemon runs.
-const TYPES: [&str; 2] = ["process", "system"];
+const VALID_TIMEOUTS_S: std::ops::RangeInclusive<u32> = 2..=120;
+const DEFAULT_PERIOD_MS: u64 = 6000;
+const VALID_PERIODS_MS: std::ops::RangeInclusive<u64> = 500..=120_000;
+/// The types of resource that can be added at run time.
+const DYNAMIC_TYPES: [&str; 2] = ["process", "system"];
 
-/// A resource with a state.
+/// A resource that has a `state` key.
 #[derive(Clone, Debug)]
-struct Watched {
+struct Resource {
     name: String,
-    /// How long it may be silent, but for half as long again.
+    /// The resource fails if it does not report for one and a half times this period.
     period_ms: u64,
     recovery: String,
     failed: bool,
-    /// When `last_updated` changed last, by this daemon's clock: whoever writes
-    /// it takes the time from one that a sleep of the machine stops.
-    heard_at: Mono,
+    /// When `last_updated` last changed, by the daemon's clock. The key's value cannot be used,
+    /// because the owner's clock stops while the machine is suspended.
+    updated_at: Mono,
     check_at: Option<Mono>,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Wd {
-    /// By `resources.TYPE.NAME`.
-    watched: BTreeMap<String, Watched>,
+    /// Indexed by `resources.TYPE.NAME`.
+    watched: BTreeMap<String, Resource>,
     timeout_s: u32,
-    /// When the watchdog gets its next sign of life; None: there is none.
+    /// When the watchdog is tickled next. `None` if there is no device, or tickling has stopped.
     tickle_at: Option<Mono>,
-    /// A resource has failed that the machine is not to outlive.
-    silent: bool,
+    /// Whether a resource has failed whose recovery is to let the watchdog expire.
+    must_expire: bool,
 }
 
 impl Wd {
@@ -50,59 +50,59 @@ impl Wd {
             watched: BTreeMap::new(),
             timeout_s: DEFAULT_TIMEOUT_S,
             tickle_at: None,
-            silent: false,
+            must_expire: false,
         };
-        this.take_timeout(store, out);
+        this.load_timeout(store, out);
         this.open(now, store, out);
         let states = store.iter().filter_map(|(key, _)| path_of_state(key).map(str::to_owned));
-        let mut is_any = false;
+        let mut has_resources = false;
         for path in states.collect::<Vec<_>>() {
-            is_any |= this.watch(now, path, store, out);
+            has_resources |= this.watch(now, path, store, out);
         }
-        if !is_any {
-            say(out, PART, Level::Info, "no resources configured.".into());
+        if !has_resources {
+            log(out, SUBSYSTEM, Level::Info, "no resources configured.".into());
         }
         this
     }
 
     fn open(&mut self, now: Now, store: &Store, out: &mut VecDeque<Output>) {
-        match store.text(DEVICE) {
+        match store.text(DEVICE_KEY) {
             None => {
                 let text = "Watchdog not enabled by configuration".into();
-                say(out, PART, Level::Warning, text);
+                log(out, SUBSYSTEM, Level::Warning, text);
             }
             Some("" | "off") => {
-                say(out, PART, Level::Warning, "Watchdog disabled by configuration".into());
+                log(out, SUBSYSTEM, Level::Warning, "Watchdog disabled by configuration".into());
             }
             Some(device) => {
                 let (device, timeout_s) = (device.to_owned(), self.timeout_s);
                 out.push_back(Output::Watchdog(Watchdog::Open { device, timeout_s }));
-                self.tickle_later(now);
+                self.schedule_tickle(now);
             }
         }
     }
 
-    fn take_timeout(&mut self, store: &mut Store, out: &mut VecDeque<Output>) {
-        match store.value(TIMEOUT).map(Value::as_u32) {
-            Some(Some(seconds)) if TIMEOUTS_S.contains(&seconds) => {
+    fn load_timeout(&mut self, store: &mut Store, out: &mut VecDeque<Output>) {
+        match store.value(TIMEOUT_KEY).map(Value::as_u32) {
+            Some(Some(seconds)) if VALID_TIMEOUTS_S.contains(&seconds) => {
                 self.timeout_s = seconds;
                 return;
             }
             Some(_) => {
                 let text = "Set watchdog_timeout is out of range (2..120).".into();
-                say(out, PART, Level::Warning, text);
+                log(out, SUBSYSTEM, Level::Warning, text);
             }
             None => {}
         }
-        set(store, TIMEOUT, Value::U32(self.timeout_s));
+        set_key(store, TIMEOUT_KEY, Value::U32(self.timeout_s));
     }
 
-    fn tickle_later(&mut self, now: Now) {
+    fn schedule_tickle(&mut self, now: Now) {
         let half = Duration::from_millis(u64::from(self.timeout_s) * 500);
         self.tickle_at = Some(now.mono + half);
     }
 
-    /// Begins to watch a resource; whether it says what is to be done.
+    /// Starts to watch a resource. Returns whether it has the keys `recovery` and `state`.
     fn watch(
         &mut self,
         now: Now,
@@ -111,49 +111,49 @@ impl Wd {
         out: &mut VecDeque<Output>,
     ) -> bool {
         let name = path.rsplit('.').next().unwrap_or_default().to_owned();
-        let mut watched = Watched {
+        let mut watched = Resource {
             name,
-            period_ms: CHECK_MS,
+            period_ms: DEFAULT_PERIOD_MS,
             recovery: String::new(),
             failed: false,
-            heard_at: now.mono,
+            updated_at: now.mono,
             check_at: None,
         };
         let period = format!("{path}.poll_period");
-        if number(store, &period).is_none() {
-            set(store, &period, Value::U64(CHECK_MS));
+        if read_number(store, &period).is_none() {
+            set_key(store, &period, Value::U64(DEFAULT_PERIOD_MS));
         }
-        watched.take_period(&path, store, out);
-        let is_whole = watched.take_recovery(&path, store, out);
-        if is_whole {
-            // Whoever looks after it is given time to begin.
-            watched.check_after(now, CHECK_MS.max(watched.period_ms * 2));
+        watched.load_period(&path, store, out);
+        let is_complete = watched.load_recovery(&path, store, out);
+        if is_complete {
+            // Give the resource's owner time to start reporting.
+            watched.check_after(now, DEFAULT_PERIOD_MS.max(watched.period_ms * 2));
         }
         self.watched.insert(path, watched);
-        is_whole
+        is_complete
     }
 
-    pub(crate) fn changed(
+    pub(crate) fn on_key_changed(
         &mut self,
         now: Now,
         notice: &Notice,
         store: &mut Store,
         out: &mut VecDeque<Output>,
     ) {
-        if notice.key == TIMEOUT {
+        if notice.key == TIMEOUT_KEY {
             let before = self.timeout_s;
-            self.take_timeout(store, out);
+            self.load_timeout(store, out);
             if self.tickle_at.is_some() && self.timeout_s != before {
-                let order = Watchdog::SetTimeout { timeout_s: self.timeout_s };
-                out.push_back(Output::Watchdog(order));
-                self.tickle_later(now);
+                let command = Watchdog::SetTimeout { timeout_s: self.timeout_s };
+                out.push_back(Output::Watchdog(command));
+                self.schedule_tickle(now);
             }
             return;
         }
         let Some((path, item)) = notice.key.rsplit_once('.') else { return };
         if !self.watched.contains_key(path) {
-            let is_new =
-                notice.event == Event::Add && path_of_state(&notice.key).is_some_and(is_of_type);
+            let is_new = notice.event == Event::Add
+                && path_of_state(&notice.key).is_some_and(has_dynamic_type);
             if is_new {
                 self.watch(now, path.to_owned(), store, out);
             }
@@ -163,13 +163,13 @@ impl Wd {
             (Event::Delete, "state") => {
                 if let Some(watched) = self.watched.remove(path) {
                     let text = format!("resource \"{}\" deleted from cmap!", watched.name);
-                    say(out, PART, Level::Warning, text);
+                    log(out, SUBSYSTEM, Level::Warning, text);
                 }
             }
             (Event::Delete, _) | (_, "current") => {}
             (_, "last_updated") => {
                 if let Some(watched) = self.watched.get_mut(path) {
-                    watched.heard_at = now.mono;
+                    watched.updated_at = now.mono;
                 }
             }
             _ => {
@@ -188,75 +188,75 @@ impl Wd {
     pub(crate) fn handle_timeout(&mut self, now: Now, store: &Store, out: &mut VecDeque<Output>) {
         for (path, watched) in &mut self.watched {
             if watched.check_at.is_some_and(|at| at <= now.mono) {
-                self.silent |= watched.check(now, path, store, out);
+                self.must_expire |= watched.check(now, path, store, out);
             }
         }
         if self.tickle_at.is_some_and(|at| at <= now.mono) {
-            if self.silent {
+            if self.must_expire {
                 self.tickle_at = None;
-                say(out, PART, Level::Critical, "NOT tickling the watchdog!".into());
+                log(out, SUBSYSTEM, Level::Critical, "NOT tickling the watchdog!".into());
             } else {
                 out.push_back(Output::Watchdog(Watchdog::Tickle));
-                self.tickle_later(now);
+                self.schedule_tickle(now);
             }
         }
     }
 
-    /// A watchdog that waits for a failed resource stays awake.
-    pub(crate) fn end(&mut self, out: &mut VecDeque<Output>) {
+    /// Closes the watchdog, unless tickling has stopped for a failed resource. It must then expire.
+    pub(crate) fn shut_down(&mut self, out: &mut VecDeque<Output>) {
         if self.tickle_at.take().is_some() {
             out.push_back(Output::Watchdog(Watchdog::Close));
         }
     }
 }
 
-impl Watched {
+impl Resource {
     fn check_after(&mut self, now: Now, ms: u64) {
         self.check_at = Some(now.mono + Duration::from_millis(ms));
     }
 
-    fn take_period(&mut self, path: &str, store: &Store, out: &mut VecDeque<Output>) {
-        match number(store, &format!("{path}.poll_period")) {
-            Some(ms) if CHECKS_MS.contains(&ms) => self.period_ms = ms,
+    fn load_period(&mut self, path: &str, store: &Store, out: &mut VecDeque<Output>) {
+        match read_number(store, &format!("{path}.poll_period")) {
+            Some(ms) if VALID_PERIODS_MS.contains(&ms) => self.period_ms = ms,
             Some(ms) => {
                 let text = format!("Could NOT use poll_period:{ms} ms for resource {}", self.name);
-                say(out, PART, Level::Warning, text);
+                log(out, SUBSYSTEM, Level::Warning, text);
             }
             None => {}
         }
     }
 
-    fn take_recovery(&mut self, path: &str, store: &Store, out: &mut VecDeque<Output>) -> bool {
-        for (item, into) in [("recovery", true), ("state", false)] {
+    fn load_recovery(&mut self, path: &str, store: &Store, out: &mut VecDeque<Output>) -> bool {
+        for (item, is_recovery) in [("recovery", true), ("state", false)] {
             let Some(text) = store.text(&format!("{path}.{item}")) else {
                 let text = format!("resource {} missing a {item} key.", self.name);
-                say(out, PART, Level::Warning, text);
+                log(out, SUBSYSTEM, Level::Warning, text);
                 return false;
             };
-            if into {
+            if is_recovery {
                 text.clone_into(&mut self.recovery);
             }
         }
         true
     }
 
-    /// Its keys have changed.
+    /// Applies a change of the resource's keys.
     fn configure(&mut self, now: Now, path: &str, store: &Store, out: &mut VecDeque<Output>) {
         let before = self.period_ms;
-        self.take_period(path, store, out);
-        let is_whole = self.take_recovery(path, store, out);
+        self.load_period(path, store, out);
+        let is_complete = self.load_recovery(path, store, out);
         self.check_at = None;
         self.failed = false;
         let is_stopped = store.text(&format!("{path}.state")) == Some("stopped");
-        if is_whole && !is_stopped {
-            // The longer of the two: whoever looks after it has to get used to it.
+        if is_complete && !is_stopped {
+            // Use the longer period once, because the owner may still be reporting at the old one.
             self.check_after(now, self.period_ms.max(before));
         }
     }
 
-    /// Whether the watchdog is to be silent from now on.
+    /// Checks the resource and starts its recovery. Returns whether the watchdog must expire.
     fn check(&mut self, now: Now, path: &str, store: &Store, out: &mut VecDeque<Output>) -> bool {
-        if self.is_well(now, path, store, out) {
+        if self.is_healthy(now, path, store, out) {
             self.check_after(now, self.period_ms);
             return false;
         }
@@ -265,7 +265,7 @@ impl Watched {
             return false;
         }
         let text = format!("{} resource \"{}\" failed!", self.recovery, self.name);
-        say(out, PART, Level::Critical, text);
+        log(out, SUBSYSTEM, Level::Critical, text);
         match self.recovery.as_str() {
             "reboot" => out.push_back(Output::Reset(Reset::Reboot)),
             "shutdown" => out.push_back(Output::Reset(Reset::PowerOff)),
@@ -275,33 +275,33 @@ impl Watched {
         false
     }
 
-    fn is_well(&self, now: Now, path: &str, store: &Store, out: &mut VecDeque<Output>) -> bool {
+    fn is_healthy(&self, now: Now, path: &str, store: &Store, out: &mut VecDeque<Output>) -> bool {
         let updated = store.value(&format!("{path}.last_updated")).and_then(Value::as_u64);
         let state = store.text(&format!("{path}.state")).filter(|state| *state != "disabled");
         let (Some(updated), Some(state)) = (updated, state) else { return false };
         if updated == 0 {
             return true;
         }
-        let until = self.heard_at + Duration::from_millis(self.period_ms * 3 / 2);
+        let until = self.updated_at + Duration::from_millis(self.period_ms * 3 / 2);
         if until < now.mono {
             let late_ms = (now.mono - until).as_millis();
             let period_ms = self.period_ms;
             let text = format!("last_updated {late_ms} ms too late, period:{period_ms}.");
-            say(out, PART, Level::Error, text);
+            log(out, SUBSYSTEM, Level::Error, text);
             return false;
         }
         state != "failed"
     }
 }
 
-/// `resources.TYPE.NAME` of a key that ends in `.state`.
+/// Returns `resources.TYPE.NAME` if the key is that resource's `state`.
 fn path_of_state(key: &str) -> Option<&str> {
     let path = key.strip_suffix(".state")?;
-    let mut parts = path.strip_prefix(PREFIX_OF_ALL)?.split('.');
-    let (of_type, name) = (parts.next()?, parts.next()?);
-    (parts.next().is_none() && !of_type.is_empty() && !name.is_empty()).then_some(path)
+    let mut parts = path.strip_prefix(RESOURCES_PREFIX)?.split('.');
+    let (resource_type, name) = (parts.next()?, parts.next()?);
+    (parts.next().is_none() && !resource_type.is_empty() && !name.is_empty()).then_some(path)
 }
 
-fn is_of_type(path: &str) -> bool {
-    TYPES.iter().any(|of_type| path.split('.').nth(1) == Some(of_type))
+fn has_dynamic_type(path: &str) -> bool {
+    DYNAMIC_TYPES.iter().any(|resource_type| path.split('.').nth(1) == Some(resource_type))
 }

@@ -1,192 +1,179 @@
-//! The node list and the cluster's name, from the membership daemon's map.
+//! Reads the node list and the cluster name from Corosync's cmap, and sets a few keys in it.
 //!
-//! The walk asks for one key after the other: the nodes' indices are contiguous,
-//! the first that is missing ends it. When a key of the list changes, it walks
-//! again, once it is quiet.
+//! One request is pending at a time. The node list is read key by key, up to the first index that
+//! has no node ID. It is read again shortly after its last change.
 
 use std::time::Duration;
 
-use crate::cluster::name_from_nodelist;
-use corosync_proto::{FENCING_PERMIT_KEY, Status};
+use corosync_proto::cmap::{GetReply, Notification, Request, TrackFlags, Type, Value};
+use corosync_proto::{FENCING_PERMIT_KEY, Service, Status};
 use sansio::Now;
 use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Frame, Level};
 use sansio::wire::Malformed;
 
-use crate::cpg::layout::cmap::{self, Value};
+use crate::cluster::name_from_nodelist;
 use crate::cpg::{Shared, Timer};
 
-/// Tries to connect before the start is given up.
-const ATTEMPTS: u32 = 5;
-/// After the last change of a key the list is read again.
-const QUIET: Duration = Duration::from_millis(200);
-/// Lists are shorter, or the map makes fun of us.
-const NODES_MAX: usize = 1024;
+/// The connection attempts after which the daemon's start fails.
+const MAX_ATTEMPTS: u32 = 5;
+/// The delay between the last change of the node list and reading it. A reload changes many keys.
+const REREAD_DELAY: Duration = Duration::from_millis(200);
+/// Bounds the reading of a corrupt map. No real node list is this long.
+const MAX_LISTED_NODES: usize = 1024;
+/// The buffer size in a get request. None of the values that are read here is longer.
+const MAX_VALUE_LEN: u64 = 4096;
 
-pub(crate) type NodeList = Vec<(Node, Option<String>)>;
+/// The ID and the name of each configured node.
+pub(super) type NodeList = Vec<(Node, Option<String>)>;
 
-/// See the module's header.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Names {
+pub(super) struct CmapClient {
     conn: Option<Conn>,
     connected: bool,
     attempts: u32,
-    /// What the next response answers; one request is under way at a time.
-    asked: Option<Ask>,
-    walked: bool,
-    /// The list has changed while a request was pending.
+    pending: Option<Pending>,
+    /// Whether the node list has been read completely at least once.
+    has_read_list: bool,
+    /// Whether the list has changed while a request was pending.
     is_outdated: bool,
+    /// The nodes that have been read so far, and the `name` key of the last one.
     nodes: NodeList,
-    name: Option<String>,
+    node_name: Option<String>,
     cluster_name: Option<String>,
     debug: Option<String>,
-    /// The fencing permit that the owner wants, and the one that this connection has set.
-    wanted_permit: bool,
+    /// The fencing permit that the daemon has requested, and the one that this connection has set.
+    requested_permit: bool,
     sent_permit: bool,
 }
 
+/// The request to which the next reply belongs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Ask {
-    Admit,
-    Debug,
-    Track,
+enum Pending {
+    AuthorizeGroup,
+    LoggingDebug,
+    TrackNodeList,
     ClusterName,
-    Number,
-    Name,
-    Address,
+    NodeId,
+    NodeName,
+    NodeAddress,
     Permit,
 }
 
-impl Names {
-    pub(crate) fn is(&self, conn: Conn) -> bool {
+/// The result of a get request, in the types that are used here.
+enum KeyValue {
+    Number(u32),
+    Text(String),
+    /// The key is missing, or has another type.
+    Other,
+}
+
+impl CmapClient {
+    pub(super) fn owns(&self, conn: Conn) -> bool {
         self.conn == Some(conn)
     }
 
-    pub(crate) fn conn(&self) -> Option<Conn> {
+    pub(super) fn conn(&self) -> Option<Conn> {
         self.conn
     }
 
-    pub(crate) fn cluster_name(&self) -> Option<&str> {
+    pub(super) fn cluster_name(&self) -> Option<&str> {
         self.cluster_name.as_deref()
     }
 
-    /// Whether the map is there and the list is no older than the connection.
-    pub(crate) fn is_settled(&self) -> bool {
-        self.connected && self.walked && self.asked.is_none()
+    /// Whether cmap is connected, the node list has been read, and no request is pending.
+    pub(super) fn is_ready(&self) -> bool {
+        self.connected && self.has_read_list && self.pending.is_none()
     }
 
-    /// `logging.debug`, where the cluster's group was admitted.
-    pub(crate) fn debug(&self) -> Option<&str> {
+    /// The value of `logging.debug`. It is read only after a user group has been authorized.
+    pub(super) fn debug(&self) -> Option<&str> {
         self.debug.as_deref()
     }
 
-    pub(crate) fn connect(&mut self, shared: &mut Shared) {
+    pub(super) fn connect(&mut self, shared: &mut Shared) {
         self.connected = false;
-        self.asked = None;
+        self.pending = None;
         self.sent_permit = false;
-        self.conn = Some(shared.connect("cmap"));
+        self.conn = Some(shared.connect(Service::CMAP));
     }
 
-    /// The timer: connects, or walks.
-    pub(crate) fn again(&mut self, shared: &mut Shared) {
+    /// Reconnects, or reads the node list again.
+    pub(super) fn on_timeout(&mut self, shared: &mut Shared) {
         if !self.connected {
             self.connect(shared);
-        } else if self.asked.is_none() {
-            self.walk(shared);
+        } else if self.pending.is_none() {
+            self.read_list(shared);
         } else {
             self.is_outdated = true;
         }
     }
 
-    pub(crate) fn set_permit(&mut self, is_granted: bool) {
-        self.wanted_permit = is_granted;
+    pub(super) fn set_permit(&mut self, is_granted: bool) {
+        self.requested_permit = is_granted;
     }
 
     /// Sends a request that had to wait for the previous one.
-    pub(crate) fn resume(&mut self, shared: &mut Shared) {
-        if !self.connected || self.asked.is_some() {
+    pub(super) fn resume(&mut self, shared: &mut Shared) {
+        if !self.connected || self.pending.is_some() {
             return;
         }
-        if std::mem::replace(&mut self.sent_permit, self.wanted_permit) != self.wanted_permit {
-            let body = cmap::set_u8(FENCING_PERMIT_KEY, self.wanted_permit.into());
-            self.request(shared, Ask::Permit, cmap::SET, body);
+        let permit = self.requested_permit;
+        if std::mem::replace(&mut self.sent_permit, permit) != permit {
+            self.set_u8(shared, Pending::Permit, FENCING_PERMIT_KEY, permit.into());
         } else if std::mem::take(&mut self.is_outdated) {
-            self.walk(shared);
+            self.read_list(shared);
         }
     }
 
-    pub(crate) fn connected(&mut self, admit_gid: Option<u32>, shared: &mut Shared) {
+    pub(super) fn connected(&mut self, admit_gid: Option<u32>, shared: &mut Shared) {
         self.connected = true;
         self.attempts = 0;
         match admit_gid {
             Some(gid) => {
-                let key = format!("uidgid.gid.{gid}");
-                self.request(shared, Ask::Admit, cmap::SET, cmap::set_u8(&key, 1));
+                self.set_u8(shared, Pending::AuthorizeGroup, &format!("uidgid.gid.{gid}"), 1);
             }
-            None => self.track(shared),
+            None => self.track_list(shared),
         }
     }
 
-    pub(crate) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
+    pub(super) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
         self.conn = None;
         self.connected = false;
         self.attempts += 1;
-        if !self.walked && self.attempts >= ATTEMPTS {
-            return shared.refuse(format!("Corosync's CMAP service is unavailable: {why}"));
+        if !self.has_read_list && self.attempts >= MAX_ATTEMPTS {
+            return shared.fail_start(format!("Corosync's CMAP service is unavailable: {why}"));
         }
-        // Once the list is known, losing the map costs only news of it.
+        // Once the list has been read, a lost connection only suspends its updates.
         let text = format!("No connection to Corosync's CMAP service (will retry): {why}");
         shared.log(Level::Info, text);
-        let delay = Duration::from_secs(self.attempts.min(ATTEMPTS).into());
-        shared.timers.arm(Timer::Names, now.mono + delay);
+        let delay = Duration::from_secs(self.attempts.min(MAX_ATTEMPTS).into());
+        shared.timers.arm(Timer::Cmap, now.mono + delay);
     }
 
-    fn track(&mut self, shared: &mut Shared) {
-        self.request(shared, Ask::Track, cmap::TRACK_ADD, cmap::track("nodelist.node."));
-    }
-
-    fn walk(&mut self, shared: &mut Shared) {
-        self.nodes.clear();
-        self.get(shared, Ask::ClusterName, "totem.cluster_name");
-    }
-
-    fn get(&mut self, shared: &mut Shared, ask: Ask, key: &str) {
-        self.request(shared, ask, cmap::GET, cmap::get(key));
-    }
-
-    fn get_of_node(&mut self, shared: &mut Shared, ask: Ask, index: usize, key: &str) {
-        self.get(shared, ask, &format!("nodelist.node.{index}.{key}"));
-    }
-
-    fn request(&mut self, shared: &mut Shared, ask: Ask, id: i32, body: Vec<u8>) {
-        let Some(conn) = self.conn else { return };
-        self.asked = Some(ask);
-        shared.request(conn, id, body);
-    }
-
-    /// The list, when a walk has come to its end.
-    pub(crate) fn frame(
+    /// Returns the node list if this reply completes it.
+    pub(super) fn on_frame(
         &mut self,
         now: Now,
         frame: &Frame,
         shared: &mut Shared,
     ) -> Result<Option<NodeList>, Malformed> {
         if frame.channel == Channel::Event {
-            if frame.id == cmap::CHANGED {
-                shared.timers.arm(Timer::Names, now.mono + QUIET);
+            if frame.id == Notification::ID {
+                shared.timers.arm(Timer::Cmap, now.mono + REREAD_DELAY);
             }
             return Ok(None);
         }
-        let Some(asked) = self.asked.take() else { return Ok(None) };
-        let found = frame.error == Status::Ok.code();
+        let Some(pending) = self.pending.take() else { return Ok(None) };
+        let is_ok = frame.error == Status::Ok.code();
         if frame.error == Status::TryAgain.code() {
-            // The map is busy with a reload; all is asked anew.
-            shared.timers.arm(Timer::Names, now.mono + QUIET);
+            // Corosync is reloading, so read the list again from the start.
+            shared.timers.arm(Timer::Cmap, now.mono + REREAD_DELAY);
             return Ok(None);
         }
-        match asked {
-            Ask::Admit => {
-                if !found {
+        match pending {
+            Pending::AuthorizeGroup => {
+                if !is_ok {
                     let text = format!(
                         "Could not authorize the cluster's group (haclient) with Corosync: error \
                          {}. Daemons that do not run as root may be unable to connect",
@@ -194,65 +181,113 @@ impl Names {
                     );
                     shared.log(Level::Error, text);
                 }
-                self.get(shared, Ask::Debug, "logging.debug");
+                self.get(shared, Pending::LoggingDebug, "logging.debug");
                 Ok(None)
             }
-            Ask::Permit => Ok(None),
-            Ask::Track => {
-                self.walk(shared);
+            Pending::Permit => Ok(None),
+            Pending::TrackNodeList => {
+                self.read_list(shared);
                 Ok(None)
             }
             _ => {
-                let value = if found { cmap::value(&frame.body)? } else { Value::Other };
-                Ok(self.answered(asked, value, shared))
+                let value = if is_ok { KeyValue::decode(&frame.body)? } else { KeyValue::Other };
+                Ok(self.on_value(pending, value, shared))
             }
         }
     }
 
-    fn answered(&mut self, asked: Ask, value: Value, shared: &mut Shared) -> Option<NodeList> {
+    /// Records a value and requests the next one. Returns the node list after its last entry.
+    fn on_value(
+        &mut self,
+        pending: Pending,
+        value: KeyValue,
+        shared: &mut Shared,
+    ) -> Option<NodeList> {
         let index = self.nodes.len();
-        match (asked, value) {
-            (Ask::Debug, value) => {
-                self.debug = text(value);
-                self.track(shared);
+        match (pending, value) {
+            (Pending::LoggingDebug, value) => {
+                self.debug = value.into_text();
+                self.track_list(shared);
             }
-            (Ask::ClusterName, value) => {
-                self.cluster_name = text(value);
-                self.get_of_node(shared, Ask::Number, 0, "nodeid");
+            (Pending::ClusterName, value) => {
+                self.cluster_name = value.into_text();
+                self.get_node_key(shared, Pending::NodeId, 0, "nodeid");
             }
-            (Ask::Number, Value::Number(number)) if index < NODES_MAX => {
-                self.name = None;
-                self.nodes.push((Node(number), None));
-                self.get_of_node(shared, Ask::Name, index, "name");
+            (Pending::NodeId, KeyValue::Number(id)) if index < MAX_LISTED_NODES => {
+                self.node_name = None;
+                self.nodes.push((Node(id), None));
+                self.get_node_key(shared, Pending::NodeName, index, "name");
             }
-            (Ask::Number, _) => return Some(self.walk_ends()),
-            (Ask::Name, value) => {
-                self.name = text(value);
-                self.get_of_node(shared, Ask::Address, index - 1, "ring0_addr");
+            (Pending::NodeId, _) => return Some(self.finish_list()),
+            (Pending::NodeName, value) => {
+                self.node_name = value.into_text();
+                self.get_node_key(shared, Pending::NodeAddress, index - 1, "ring0_addr");
             }
-            (Ask::Address, value) => {
-                let name = name_from_nodelist(self.name.as_deref(), text(value).as_deref());
+            (Pending::NodeAddress, value) => {
+                let address = value.into_text();
+                let name = name_from_nodelist(self.node_name.as_deref(), address.as_deref());
                 if let Some((_, last)) = self.nodes.last_mut() {
                     *last = name;
                 }
-                self.get_of_node(shared, Ask::Number, index, "nodeid");
+                self.get_node_key(shared, Pending::NodeId, index, "nodeid");
             }
-            (Ask::Admit | Ask::Track | Ask::Permit, _) => {}
+            (Pending::AuthorizeGroup | Pending::TrackNodeList | Pending::Permit, _) => {}
         }
         None
     }
 
-    fn walk_ends(&mut self) -> NodeList {
-        self.walked = true;
+    fn track_list(&mut self, shared: &mut Shared) {
+        let flags = TrackFlags::ALL_EVENTS | TrackFlags::PREFIX;
+        let request = Request::TrackAdd { key: Some(b"nodelist.node."), flags, instance: 0 };
+        self.request(shared, Pending::TrackNodeList, &request);
+    }
+
+    fn read_list(&mut self, shared: &mut Shared) {
+        self.nodes.clear();
+        self.get(shared, Pending::ClusterName, "totem.cluster_name");
+    }
+
+    fn finish_list(&mut self) -> NodeList {
+        self.has_read_list = true;
         let mut nodes = std::mem::take(&mut self.nodes);
         nodes.retain(|(node, _)| node.0 > 0);
         nodes
     }
+
+    fn get_node_key(&mut self, shared: &mut Shared, pending: Pending, index: usize, field: &str) {
+        self.get(shared, pending, &format!("nodelist.node.{index}.{field}"));
+    }
+
+    fn get(&mut self, shared: &mut Shared, pending: Pending, key: &str) {
+        let request = Request::Get { key: key.as_bytes(), capacity: MAX_VALUE_LEN };
+        self.request(shared, pending, &request);
+    }
+
+    fn set_u8(&mut self, shared: &mut Shared, pending: Pending, key: &str, value: u8) {
+        self.request(shared, pending, &Request::set(key.as_bytes(), &Value::U8(value)));
+    }
+
+    fn request(&mut self, shared: &mut Shared, pending: Pending, request: &Request<'_>) {
+        let Some(conn) = self.conn else { return };
+        self.pending = Some(pending);
+        shared.send(conn, request.encode());
+    }
 }
 
-fn text(value: Value) -> Option<String> {
-    match value {
-        Value::Text(text) => Some(text),
-        Value::Number(_) | Value::Other => None,
+impl KeyValue {
+    fn decode(body: &[u8]) -> Result<Self, Malformed> {
+        let reply = GetReply::decode(body)?;
+        Ok(match reply.value_type {
+            Some(Type::U32) => Self::Number(reply.to_u32()?),
+            Some(Type::Text) => Self::Text(reply.to_str()?.to_owned()),
+            _ => Self::Other,
+        })
+    }
+
+    fn into_text(self) -> Option<String> {
+        match self {
+            Self::Text(text) => Some(text),
+            Self::Number(_) | Self::Other => None,
+        }
     }
 }

@@ -1,59 +1,60 @@
-//! The daemon's process group: joining, messages and changes in one order,
-//! leaving.
+//! The connection to the daemon's process group: joining, sending, receiving and leaving.
 
 use std::time::Duration;
 
 use crate::cluster::{Destination, Kind, Local, Member, Message, Peers, Processes, Sender};
-use corosync_proto::Status;
+use corosync_proto::cpg::{
+    Ack, ConfigChange, Delivery, Fragment, LocalNodeReply, MAX_FRAGMENT_LEN, Ordering, Request,
+    RingChange,
+};
+use corosync_proto::{Service, Status};
 use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Frame, Level};
 use sansio::wire::Malformed;
 use sansio::{Now, mutant};
 
-use crate::cpg::reassembly::Assembly;
-use crate::cpg::layout::cpg::{self, CONTINUED, FIRST, LAST, PART_MAX};
 use crate::cpg::queue::Queue;
-use crate::cpg::{Event, SendError, Shared, Timer};
+use crate::cpg::reassembly::Reassembly;
+use crate::cpg::{Event, SendError, Shared, Timer, convert};
 
-/// Tries to connect before the start is given up.
-const CONNECT_ATTEMPTS: u32 = 5;
-/// Tries to join while the membership daemon says "not now".
-const JOIN_ATTEMPTS: u32 = 30;
-/// A part that was refused is sent again.
-const RESEND_PART: Duration = Duration::from_millis(10);
-/// A message in parts whose part failed is sent again.
-const RESEND_MESSAGE: Duration = Duration::from_millis(100);
-/// A message should have come back.
-const STUCK: Duration = Duration::from_secs(10);
-/// It is said again that messages do not come back.
-const STUCK_AGAIN: Duration = Duration::from_secs(60);
-/// When leaving, for what is queued.
-const DRAIN: Duration = Duration::from_secs(2);
-/// When leaving, for the answer.
-const LEAVE: Duration = Duration::from_secs(3);
-/// Id of the answer to a leave.
-const LEAVE_ANSWER: i32 = 1;
+/// The connection attempts after which the daemon's start fails.
+const MAX_CONNECT_ATTEMPTS: u32 = 5;
+/// The retries of a join that Corosync rejects temporarily.
+const MAX_JOIN_RETRIES: u32 = 30;
+/// The delay before a fragment that got `CS_ERR_TRY_AGAIN` is resent.
+const FRAGMENT_RETRY_DELAY: Duration = Duration::from_millis(10);
+/// The delay before a fragmented message is restarted after any other error.
+const MESSAGE_RETRY_DELAY: Duration = Duration::from_millis(100);
+/// [LINK-4] A warning is logged if no message in flight is delivered for this long.
+const STUCK_TIMEOUT: Duration = Duration::from_secs(10);
+/// The interval at which that warning is repeated.
+const STUCK_REPEAT: Duration = Duration::from_secs(60);
+/// How long a leave waits for the queued messages to be delivered.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a leave waits for Corosync's reply.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Idle,
     Connecting,
-    /// Waits for this node's number.
-    Asking,
+    /// Waiting for the local node ID.
+    QueryingNodeId,
     Joining,
-    /// May send; waits for the first change that shows it.
+    /// The join was accepted, so messages may be sent. The first membership change has not arrived
+    /// yet.
     Admitted,
     InGroup,
-    /// Asked to leave, sends what is queued.
+    /// The daemon has requested to leave, and the queued messages are being sent.
     Draining,
-    /// Waits for the answer to its leave.
+    /// Waiting for the reply to the leave request.
     Leaving,
     Left,
 }
 
-/// See the module's header.
+/// The daemon's membership of its process group, and its outgoing messages.
 #[derive(Clone, Debug)]
-pub(crate) struct Group {
+pub(super) struct Group {
     kind: Option<Kind>,
     pid: u32,
     conn: Option<Conn>,
@@ -61,36 +62,31 @@ pub(crate) struct Group {
     attempts: u32,
     node: Node,
     name: String,
+    /// The sequence number of the last message that was queued.
     number: u32,
     queue: Queue,
-    parts: Option<Parts>,
-    assembly: Assembly,
+    fragmented: Option<FragmentedMessage>,
+    reassembly: Reassembly,
 }
 
-/// A message that is being sent in parts; nothing overtakes it.
+/// A message that is being sent in fragments.
 #[derive(Clone, Debug)]
-struct Parts {
+struct FragmentedMessage {
     bytes: Vec<u8>,
-    /// Bytes whose parts were taken.
+    /// The number of bytes in the fragments that Corosync has accepted.
     sent: usize,
     failures: u32,
 }
 
-impl Parts {
-    /// The next part and its kind.
-    fn next(&self) -> (u32, &[u8]) {
-        let end = self.bytes.len().min(self.sent + PART_MAX);
-        let kind = match (self.sent, end == self.bytes.len()) {
-            (0, _) => FIRST,
-            (_, true) => LAST,
-            (_, false) => CONTINUED,
-        };
-        (kind, &self.bytes[self.sent..end])
+impl FragmentedMessage {
+    fn next_fragment(&self) -> (Fragment, &[u8]) {
+        debug_assert!(self.sent < self.bytes.len(), "a completed message is removed");
+        Fragment::of(&self.bytes, self.sent, MAX_FRAGMENT_LEN)
     }
 }
 
 impl Group {
-    pub(crate) fn new(kind: Option<Kind>, pid: u32) -> Self {
+    pub(super) fn new(kind: Option<Kind>, pid: u32) -> Self {
         Self {
             kind,
             pid,
@@ -101,45 +97,45 @@ impl Group {
             name: String::new(),
             number: 0,
             queue: Queue::default(),
-            parts: None,
-            assembly: Assembly::default(),
+            fragmented: None,
+            reassembly: Reassembly::default(),
         }
     }
 
-    pub(crate) fn is(&self, conn: Conn) -> bool {
+    pub(super) fn owns(&self, conn: Conn) -> bool {
         self.conn == Some(conn)
     }
 
-    pub(crate) fn is_joined(&self) -> bool {
+    pub(super) fn is_joined(&self) -> bool {
         self.state == State::InGroup
     }
 
-    /// Whether nothing has been done yet.
-    pub(crate) fn is_idle(&self) -> bool {
+    /// Whether the first connection attempt is still to come.
+    pub(super) fn is_idle(&self) -> bool {
         self.state == State::Idle
     }
 
-    pub(crate) fn has_left(&self) -> bool {
+    pub(super) fn has_left(&self) -> bool {
         self.state == State::Left
     }
 
-    pub(crate) fn local(&self) -> Option<(Node, &str)> {
+    pub(super) fn local(&self) -> Option<(Node, &str)> {
         (self.node.0 > 0).then_some((self.node, &self.name))
     }
 
-    pub(crate) fn queued(&self) -> usize {
-        self.queue.waiting() + self.queue.under_way() + usize::from(self.parts.is_some())
+    pub(super) fn queued(&self) -> usize {
+        self.queue.waiting() + self.queue.in_flight() + usize::from(self.fragmented.is_some())
     }
 
     fn group(&self) -> &'static str {
         self.kind.map_or("", Kind::name)
     }
 
-    fn own(&self) -> Member {
+    fn local_member(&self) -> Member {
         Member { node: self.node, pid: self.pid }
     }
 
-    pub(crate) fn connect_first(&mut self, shared: &mut Shared) {
+    pub(super) fn connect_once(&mut self, shared: &mut Shared) {
         if self.state == State::Idle && self.kind.is_some() {
             self.connect(shared);
         }
@@ -147,11 +143,11 @@ impl Group {
 
     fn connect(&mut self, shared: &mut Shared) {
         self.state = State::Connecting;
-        self.conn = Some(shared.connect("cpg"));
+        self.conn = Some(shared.connect(Service::CPG));
     }
 
-    /// The timer: connects or joins.
-    pub(crate) fn again(&mut self, shared: &mut Shared) {
+    /// Retries the connection or the join.
+    pub(super) fn on_timeout(&mut self, shared: &mut Shared) {
         match self.state {
             State::Connecting => self.connect(shared),
             State::Joining => self.join(shared),
@@ -159,20 +155,22 @@ impl Group {
         }
     }
 
-    pub(crate) fn connected(&mut self, shared: &mut Shared) {
+    pub(super) fn connected(&mut self, shared: &mut Shared) {
         self.attempts = 0;
-        self.state = State::Asking;
-        self.request(shared, cpg::LOCAL_GET, Vec::new());
+        self.state = State::QueryingNodeId;
+        self.request(shared, &Request::LocalNode);
     }
 
-    /// [LINK-1] What a daemon missed cannot be made up for: it ends.
-    pub(crate) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
+    /// [LINK-1] Losing an established connection is fatal. The daemon cannot recover the messages
+    /// that it has missed, so rejoining would leave it with stale state.
+    pub(super) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
         self.conn = None;
         match self.state {
             State::Connecting => {
                 self.attempts += 1;
-                if self.attempts >= CONNECT_ATTEMPTS {
-                    return shared.refuse(format!("Corosync's CPG service is unavailable: {why}"));
+                if self.attempts >= MAX_CONNECT_ATTEMPTS {
+                    return shared
+                        .fail_start(format!("Corosync's CPG service is unavailable: {why}"));
                 }
                 let text =
                     format!("Could not connect to Corosync's CPG service (will retry): {why}");
@@ -183,22 +181,23 @@ impl Group {
             State::Draining | State::Leaving | State::Left => self.state = State::Left,
             _ if mutant::active("LINK-1/remove") => {}
             State::InGroup if mutant::active("LINK-1/weaken") => self.connect(shared),
-            _ => shared.lose(format!("the connection to Corosync's CPG service was closed: {why}")),
+            _ => shared
+                .report_lost(format!("the connection to Corosync's CPG service was closed: {why}")),
         }
     }
 
-    fn request(&self, shared: &mut Shared, id: i32, body: Vec<u8>) {
+    fn request(&self, shared: &mut Shared, request: &Request<'_>) {
         if let Some(conn) = self.conn {
-            shared.request(conn, id, body);
+            shared.send(conn, request.encode());
         }
     }
 
     fn join(&mut self, shared: &mut Shared) {
         self.state = State::Joining;
-        self.request(shared, cpg::JOIN, cpg::join(self.group(), self.pid));
+        self.request(shared, &convert::join_request(self.group(), self.pid));
     }
 
-    pub(crate) fn frame(
+    pub(super) fn on_frame(
         &mut self,
         now: Now,
         frame: &Frame,
@@ -207,22 +206,22 @@ impl Group {
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
         if frame.channel == Channel::Response {
-            return self.answer(now, frame, peers, host_name, shared);
+            return self.on_reply(now, frame, peers, host_name, shared);
         }
         match frame.id {
-            cpg::CONFCHG => self.changed(now, frame, peers, shared),
-            cpg::DELIVER => {
-                let delivery = cpg::delivery(&frame.body)?;
-                self.delivered(now, delivery.from, delivery.bytes, peers, shared);
+            ConfigChange::ID => self.on_config_change(now, frame, peers, shared),
+            Delivery::ID => {
+                let delivery = Delivery::decode(&frame.body)?;
+                self.on_message(now, convert::sender(&delivery), delivery.payload, peers, shared);
                 Ok(())
             }
-            cpg::PARTIAL_DELIVER => self.part_delivered(now, frame, peers, shared),
-            cpg::TOTEM_CONFCHG => Ok(()),
+            Delivery::FRAGMENT_ID => self.on_fragment(now, frame, peers, shared),
+            RingChange::ID => Ok(()),
             _ => Err(Malformed { at: 0, wanted: "a known CPG event" }),
         }
     }
 
-    fn answer(
+    fn on_reply(
         &mut self,
         now: Now,
         frame: &Frame,
@@ -231,24 +230,24 @@ impl Group {
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
         match self.state {
-            State::Asking if frame.error == Status::Ok.code() => {
-                self.node = cpg::local_node(&frame.body)?;
-                self.take_name(peers, host_name, shared);
+            State::QueryingNodeId if frame.error == Status::Ok.code() => {
+                self.node = LocalNodeReply::decode(&frame.body)?.0;
+                self.choose_name(peers, host_name, shared);
                 self.join(shared);
             }
-            State::Asking => {
+            State::QueryingNodeId => {
                 let why =
                     format!("could not get the local node ID from Corosync: error {}", frame.error);
-                shared.refuse(why);
+                shared.fail_start(why);
             }
-            State::Joining => self.join_answered(now, frame.error, peers, shared),
-            State::Leaving if frame.id == LEAVE_ANSWER => self.left(shared),
-            _ => self.part_answered(now, frame.error, shared),
+            State::Joining => self.on_join_reply(now, frame.error, peers, shared),
+            State::Leaving if frame.id == Ack::Leave.code() => self.finish_leave(shared),
+            _ => self.on_fragment_reply(now, frame.error, shared),
         }
         Ok(())
     }
 
-    fn take_name(&mut self, peers: &Peers, host_name: &str, shared: &mut Shared) {
+    fn choose_name(&mut self, peers: &Peers, host_name: &str, shared: &mut Shared) {
         self.name = match peers.listed_name(self.node) {
             Some(name) => name.to_string(),
             None => {
@@ -259,39 +258,41 @@ impl Group {
         };
     }
 
-    fn join_answered(&mut self, now: Now, error: i32, peers: &mut Peers, shared: &mut Shared) {
+    fn on_join_reply(&mut self, now: Now, error: i32, peers: &mut Peers, shared: &mut Shared) {
         let group = self.group();
-        let again = [Status::TryAgain.code(), Status::Busy.code()].contains(&error);
-        if again && self.attempts < JOIN_ATTEMPTS {
+        let is_temporary = [Status::TryAgain.code(), Status::Busy.code()].contains(&error);
+        if is_temporary && self.attempts < MAX_JOIN_RETRIES {
             self.attempts += 1;
             let delay = Duration::from_secs(self.attempts.into());
             shared.timers.arm(Timer::Group, now.mono + delay);
         } else if error != Status::Ok.code() {
-            shared.refuse(format!("could not join process group '{group}': error {error}"));
+            shared.fail_start(format!("could not join process group '{group}': error {error}"));
         } else {
             self.state = State::Admitted;
             let key = peers.get(self.node.0, Some(&self.name));
             peers.set_processes(now, key, Processes::CPG, true);
-            shared.peer_events(peers);
+            shared.forward_peer_events(peers);
             self.pump(now, shared);
         }
     }
 
-    fn changed(
+    fn on_config_change(
         &mut self,
         now: Now,
         frame: &Frame,
         peers: &mut Peers,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
-        let cpg::Change { members, left, joined } = cpg::change(&frame.body)?;
-        self.assembly.left(&left);
-        let present = peers.group_changed(now, self.own(), &members, &left, &joined);
-        shared.peer_events(peers);
+        let change = ConfigChange::decode(&frame.body)?;
+        let members = convert::members(&change.members);
+        let (left, joined) = (convert::changes(&change.left), convert::changes(&change.joined));
+        self.reassembly.discard_from(&left);
+        let present = peers.group_changed(now, self.local_member(), &members, &left, &joined);
+        shared.forward_peer_events(peers);
         let leaving = matches!(self.state, State::Draining | State::Leaving | State::Left);
         if !present && !leaving {
             let why = format!("the local node was evicted from process group {}", self.group());
-            shared.lose(why);
+            shared.report_lost(why);
             return Ok(());
         }
         if self.state == State::Admitted {
@@ -302,20 +303,21 @@ impl Group {
         Ok(())
     }
 
-    fn part_delivered(
+    fn on_fragment(
         &mut self,
         now: Now,
         frame: &Frame,
         peers: &mut Peers,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
-        let delivery = cpg::partial_delivery(&frame.body)?;
-        let Some(part) = delivery.part else { return Ok(()) };
-        match self.assembly.add(delivery.from, part, delivery.bytes) {
-            Ok(Some(bytes)) => self.delivered(now, delivery.from, &bytes, peers, shared),
+        let delivery = Delivery::decode_fragment(&frame.body)?;
+        let Some(fragment) = delivery.fragment else { return Ok(()) };
+        let from = convert::sender(&delivery);
+        match self.reassembly.add(from, fragment, delivery.payload) {
+            Ok(Some(bytes)) => self.on_message(now, from, &bytes, peers, shared),
             Ok(None) => {}
             Err(why) => {
-                let Member { node, pid } = delivery.from;
+                let Member { node, pid } = from;
                 let text = format!("Dropping message from node {} (process {pid}): {why}", node.0);
                 shared.log(Level::Error, text);
             }
@@ -323,7 +325,7 @@ impl Group {
         Ok(())
     }
 
-    fn delivered(
+    fn on_message(
         &mut self,
         now: Now,
         from: Member,
@@ -331,8 +333,8 @@ impl Group {
         peers: &mut Peers,
         shared: &mut Shared,
     ) {
-        if from == self.own() {
-            self.queue.came_back();
+        if from == self.local_member() {
+            self.queue.on_delivered();
             shared.timers.disarm(Timer::Stuck);
             self.pump(now, shared);
         }
@@ -344,7 +346,7 @@ impl Group {
                 if received.name.is_none() {
                     received.name = peers.peer(key).and_then(|peer| peer.name.clone());
                 }
-                shared.peer_events(peers);
+                shared.forward_peer_events(peers);
                 shared.event(Event::Message(received));
             }
             Err(why) => {
@@ -355,7 +357,7 @@ impl Group {
         }
     }
 
-    pub(crate) fn send(
+    pub(super) fn send(
         &mut self,
         now: Now,
         to: Destination,
@@ -379,25 +381,25 @@ impl Group {
         Ok(number)
     }
 
-    /// [LINK-2] Sends as much as the window lets; nothing overtakes a message
-    /// that goes in parts.
+    /// [LINK-2] Sends as many queued messages as the window allows. They wait for a fragmented
+    /// message to complete, because receivers would otherwise get them first.
     fn pump(&mut self, now: Now, shared: &mut Shared) {
         let member = matches!(self.state, State::Admitted | State::InGroup | State::Draining);
         let overtakes = mutant::active("LINK-2/remove")
-            || (self.parts.as_ref().is_some_and(|parts| parts.sent > 0)
+            || (self.fragmented.as_ref().is_some_and(|fragmented| fragmented.sent > 0)
                 && mutant::active("LINK-2/weaken"));
-        while member && (self.parts.is_none() || overtakes) {
+        while member && (self.fragmented.is_none() || overtakes) {
             let Some(bytes) = self.queue.next() else { break };
-            if bytes.len() > PART_MAX {
-                self.parts = Some(Parts { bytes, sent: 0, failures: 0 });
-                self.send_part(shared);
+            if bytes.len() > MAX_FRAGMENT_LEN {
+                self.fragmented = Some(FragmentedMessage { bytes, sent: 0, failures: 0 });
+                self.send_fragment(shared);
             } else {
-                self.request(shared, cpg::MCAST, cpg::mcast(&bytes));
+                self.request(shared, &convert::mcast_request(&bytes));
                 self.queue.sent(bytes.len());
             }
         }
-        if self.queue.under_way() > 0 {
-            shared.timers.arm_if_idle(Timer::Stuck, now.mono + STUCK);
+        if self.queue.in_flight() > 0 {
+            shared.timers.arm_if_idle(Timer::Stuck, now.mono + STUCK_TIMEOUT);
         }
         if let Some(congested) = self.queue.congestion() {
             if congested {
@@ -412,72 +414,74 @@ impl Group {
         }
     }
 
-    fn send_part(&mut self, shared: &mut Shared) {
-        let Some(parts) = &self.parts else { return };
-        let (kind, part) = parts.next();
-        let body = cpg::partial(parts.bytes.len(), kind, part);
-        self.request(shared, cpg::PARTIAL_MCAST, body);
+    fn send_fragment(&mut self, shared: &mut Shared) {
+        let Some(fragmented) = &self.fragmented else { return };
+        let (fragment, payload) = fragmented.next_fragment();
+        let ordering = Ordering::AGREED;
+        self.request(shared, &Request::PartialMcast { ordering, fragment, payload });
     }
 
-    fn part_answered(&mut self, now: Now, error: i32, shared: &mut Shared) {
-        let Some(parts) = &mut self.parts else { return };
+    fn on_fragment_reply(&mut self, now: Now, error: i32, shared: &mut Shared) {
+        let Some(fragmented) = &mut self.fragmented else { return };
         if error == Status::TryAgain.code() {
-            shared.timers.arm(Timer::Resend, now.mono + RESEND_PART);
+            shared.timers.arm(Timer::Resend, now.mono + FRAGMENT_RETRY_DELAY);
         } else if error == Status::Ok.code() {
-            parts.sent += parts.next().1.len();
-            if parts.sent < parts.bytes.len() {
-                self.send_part(shared);
+            fragmented.sent += fragmented.next_fragment().1.len();
+            if fragmented.sent < fragmented.bytes.len() {
+                self.send_fragment(shared);
                 return self.pump(now, shared);
             }
-            let len = parts.bytes.len();
-            self.parts = None;
+            let len = fragmented.bytes.len();
+            self.fragmented = None;
             self.queue.sent(len);
             self.pump(now, shared);
         } else {
-            // The group changed meanwhile: receivers forget what they have with
-            // the next first part.
-            parts.sent = 0;
-            parts.failures += 1;
-            if parts.failures == 2 {
+            // Usually the group has changed. Start again, because a first fragment makes the
+            // receivers discard the partial message.
+            fragmented.sent = 0;
+            fragmented.failures += 1;
+            if fragmented.failures == 2 {
                 let text = format!(
                     "Corosync rejected a fragmented message again (will retry): error {error}"
                 );
                 shared.log(Level::Warning, text);
             }
-            shared.timers.arm(Timer::Resend, now.mono + RESEND_MESSAGE);
+            shared.timers.arm(Timer::Resend, now.mono + MESSAGE_RETRY_DELAY);
         }
     }
 
-    /// The timer: the part that was refused goes again.
-    pub(crate) fn resend(&mut self, _now: Now, shared: &mut Shared) {
-        self.send_part(shared);
+    /// Resends the fragment that was rejected.
+    pub(super) fn resend(&mut self, shared: &mut Shared) {
+        self.send_fragment(shared);
     }
 
-    /// The timer: our messages have not come back for long.
-    pub(crate) fn stuck(&mut self, now: Now, shared: &mut Shared) {
-        let (away, waiting) = (self.queue.under_way(), self.queue.waiting());
+    /// Warns that no message in flight has been delivered for a long time.
+    pub(super) fn on_stuck_timeout(&mut self, now: Now, shared: &mut Shared) {
+        let (in_flight, waiting) = (self.queue.in_flight(), self.queue.waiting());
         let text = format!(
-            "Corosync is not delivering this daemon's CPG messages ({away} in flight, {waiting} \
-             queued). Check whether it is synchronizing, overloaded or stopped"
+            "Corosync is not delivering this daemon's CPG messages ({in_flight} in flight, \
+             {waiting} queued). Check whether it is synchronizing, overloaded or stopped"
         );
         shared.log(Level::Warning, text);
-        shared.timers.arm(Timer::Stuck, now.mono + STUCK_AGAIN);
+        shared.timers.arm(Timer::Stuck, now.mono + STUCK_REPEAT);
     }
 
-    pub(crate) fn leave(&mut self, now: Now, shared: &mut Shared) {
+    pub(super) fn leave(&mut self, now: Now, shared: &mut Shared) {
         match self.state {
             State::Admitted | State::InGroup => {
                 self.state = State::Draining;
-                shared.timers.arm(Timer::Leave, now.mono + DRAIN);
+                shared.timers.arm(Timer::Leave, now.mono + DRAIN_TIMEOUT);
                 self.pump(now, shared);
             }
             State::Draining | State::Leaving | State::Left => {}
-            State::Idle | State::Connecting | State::Asking | State::Joining => self.left(shared),
+            State::Idle | State::Connecting | State::QueryingNodeId | State::Joining => {
+                self.finish_leave(shared);
+            }
         }
     }
 
-    /// The timer, or nothing waits any more.
-    pub(crate) fn leave_now(&mut self, now: Now, shared: &mut Shared) {
+    /// Advances the leave, when the queue is empty or a step has timed out.
+    pub(super) fn leave_now(&mut self, now: Now, shared: &mut Shared) {
         match self.state {
             State::Draining => {
                 if self.queued() > 0 {
@@ -486,15 +490,15 @@ impl Group {
                     shared.log(Level::Warning, text);
                 }
                 self.state = State::Leaving;
-                shared.timers.arm(Timer::Leave, now.mono + LEAVE);
-                self.request(shared, cpg::LEAVE, cpg::leave(self.group(), self.pid));
+                shared.timers.arm(Timer::Leave, now.mono + LEAVE_TIMEOUT);
+                self.request(shared, &convert::leave_request(self.group(), self.pid));
             }
-            State::Leaving => self.left(shared),
+            State::Leaving => self.finish_leave(shared),
             _ => {}
         }
     }
 
-    fn left(&mut self, shared: &mut Shared) {
+    fn finish_leave(&mut self, shared: &mut Shared) {
         self.state = State::Left;
         if let Some(conn) = self.conn.take() {
             let why = "the daemon is leaving the cluster".to_string();

@@ -1,35 +1,35 @@
-//! [VQ-17] Tells all members that this node runs no resources, by joining a process group
+//! [VQ-17] Reports to all members that this node runs no resources, by joining a process group
 //! before the controller leaves its own.
 
+use corosync_proto::{IDLE_GROUP, Service};
 use sansio::edge::Conn;
 
-use crate::cpg::Shared;
-use crate::cpg::layout::cpg;
+use crate::cpg::{Shared, convert};
 
 /// The connection that holds the membership. It stays open until the process exits.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct IdleMarker {
+pub(super) struct IdleMarker {
     conn: Option<Conn>,
     is_pending: bool,
 }
 
 impl IdleMarker {
-    pub(crate) fn is(&self, conn: Conn) -> bool {
+    pub(super) fn owns(&self, conn: Conn) -> bool {
         self.conn == Some(conn)
     }
 
-    pub(crate) fn connect(&mut self, shared: &mut Shared) {
-        (self.conn, self.is_pending) = (Some(shared.connect("cpg")), true);
+    pub(super) fn connect(&mut self, shared: &mut Shared) {
+        (self.conn, self.is_pending) = (Some(shared.connect(Service::CPG)), true);
     }
 
-    pub(crate) fn join(&self, pid: u32, shared: &mut Shared) {
+    pub(super) fn join(&self, pid: u32, shared: &mut Shared) {
         if let Some(conn) = self.conn {
-            shared.request(conn, cpg::JOIN, cpg::join(corosync_proto::IDLE_GROUP, pid));
+            shared.send(conn, convert::join_request(IDLE_GROUP, pid).encode());
         }
     }
 
-    /// Ends the wait, whatever Corosync has answered. Returns whether there was one.
-    pub(crate) fn finish(&mut self) -> bool {
+    /// Ends the wait for the join, whatever its result. Returns whether it was pending.
+    pub(super) fn finish(&mut self) -> bool {
         std::mem::take(&mut self.is_pending)
     }
 }

@@ -1,186 +1,151 @@
-//! A Pacemaker daemon's conversation with the membership daemon.
+//! A Pacemaker daemon's connections to Corosync.
 //!
-//! Owned by the daemon's own core, which hands it what comes in
-//! ([`Cluster::take`]) and drains what it wants done ([`Cluster::poll_output`]).
+//! The daemon's core owns a [`Cluster`], passes its inputs to [`Cluster::handle_input`], and drains
+//! [`Cluster::poll_output`].
 //!
 //! ```text
-//!            ┌─ names:  cmap, node list and cluster name, again when it changes
-//!   Cluster ─┼─ group:  cpg, joins the daemon's group, messages and changes in one order
-//!            ├─ quorum: views (the controller)
-//!            └─ watch:  cfg, says no to a shutdown (pacemakerd)
+//!            ┌─ cmap:   the node list and the cluster name, reread when they change
+//!   Cluster ─┼─ group:  the daemon's process group, with ordered messages and changes
+//!            ├─ quorum: quorum and membership notifications (the controller)
+//!            └─ cfg:    vetoes a shutdown of Corosync (pacemakerd)
 //! ```
 //!
-//! They start in that order, so that names are known before the first change of
-//! the group. Messages wait in a queue with a bound, of which so many are under
-//! way as the daemon gets back: its own messages return to it in the group's
-//! order, which also shows whether the membership daemon lives.
+//! The first three connect in that order, so node names are known before the group's first
+//! membership change. Outgoing messages wait in a bounded queue, and only a limited number are in
+//! flight. A message is in flight until it is delivered back to its sender, which also shows that
+//! Corosync is working.
 //!
-//! When the membership daemon goes away or throws us out of the group, the
-//! conversation is over ([`Event::Lost`]) and so is the daemon: what it holds may
-//! be stale, and it starts anew (exit 102). If it cannot be had from the start,
-//! the daemon ends as well ([`Event::Refused`], exit 100).
+//! If the connection is lost or the daemon is evicted from its group, the daemon gets
+//! [`Event::Lost`]. Its state may be stale, so it exits with status 102 and is restarted. If
+//! Corosync is unusable at startup, it gets [`Event::StartFailed`] and exits with status 100.
 //!
-//! Sources: `cpg_overview(3)` and its pages, `quorum_overview(3)`,
-//! `cmap_overview(3)`, the layouts of `corosync/ipc_*.h` (3.1.7), and the order
-//! of Pacemaker's calls as observed.
+//! Sources: `cpg_overview(3)` and the pages that it lists, `quorum_overview(3)`,
+//! `cmap_overview(3)`, and the observed order of Pacemaker's calls.
 
-mod reassembly;
+mod cfg;
+mod cmap;
+mod convert;
 mod group;
 mod idle_marker;
-mod layout;
-mod cmap;
 mod queue;
 mod quorum;
+mod reassembly;
 mod setup;
 mod side_group;
 #[cfg(test)]
 mod tests;
 mod timer;
-mod cfg;
 
 use std::collections::VecDeque;
 
 use crate::cluster::{
     Destination, Kind, Leaving, Member, MessageError, PeerEvent, Peers, Received,
 };
+use corosync_proto::Service;
 use sansio::cluster::Node;
-use sansio::edge::{self, Channel, Conn, Credentials, Frame, Level};
+use sansio::edge::{self, Conn, Credentials, Frame, Level};
 use sansio::{Mono, Now, TimerId, TimerTable};
 
+use cfg::CfgClient;
+use cmap::CmapClient;
 use group::Group;
-use cmap::Names;
-use quorum::Quorum;
+use quorum::QuorumClient;
 pub use side_group::{SideEvent, SideGroup};
 use timer::Timer;
-use cfg::Watch;
 
-/// Connection numbers that one conversation may use, from its first.
+/// The size of the range of connection numbers that one [`Cluster`] uses.
+#[deprecated = "later:CONNS=CONN_RANGE"]
 pub const CONNS: u64 = 1 << 30;
 
-/// What a daemon wants of the membership daemon.
+/// Which of Corosync's services a daemon uses, and how.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// As which daemon it joins its group; none joins nothing (pacemakerd).
+    /// The daemon whose process group is joined. pacemakerd joins none.
     pub kind: Option<Kind>,
-    /// Its process id.
     pub pid: u32,
-    /// The machine's name, if the node list has none for it.
+    /// The local node's name if the node list has none for it.
     pub host_name: String,
-    /// Whether it wants quorum's views.
+    /// Whether to track the quorum service.
+    #[deprecated = "later:quorum=track_quorum"]
     pub quorum: bool,
-    /// Whether it objects to shutdowns of the membership daemon.
+    /// Whether to veto requests to shut Corosync down.
+    #[deprecated = "later:watch=veto_shutdown"]
     pub watch: bool,
-    /// Members of this group of users are to be let in by the membership daemon.
+    /// A user group that is to be authorized to connect to Corosync.
     pub admit_gid: Option<u32>,
-    /// Whether lost peers are forgotten ([`Peers::new`]).
+    /// Whether lost peers are removed from the peer cache ([`Peers::new`]).
     pub reaping: bool,
-    /// The first of [`CONNS`] connection numbers.
+    /// The start of the range of connection numbers.
     pub first_conn: u64,
 }
 
-/// What happens.
+/// An event for the daemon to handle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The node list is known, for the first time or anew.
+    /// The node list has been read, at startup or after a change.
     NodeList {
-        /// Numbers and names, in the list's order.
+        /// The node IDs and names, in the order of the list.
         nodes: Vec<(Node, Option<String>)>,
         /// The cluster's name, if it has one.
         cluster_name: Option<String>,
     },
-    /// The daemon is in its group: messages can be exchanged.
-    Joined {
-        /// This node.
-        node: Node,
-        /// Its name.
-        name: String,
-    },
-    /// A message for us.
+    /// The daemon has joined its process group, and can exchange messages. The fields identify the
+    /// local node.
+    Joined { node: Node, name: String },
+    /// A message that is addressed to this daemon.
     Message(Received),
-    /// The group has changed; [`Peers`] knows already.
+    /// The group's membership has changed. [`Peers`] has already been updated.
+    #[deprecated = "later:Group=GroupChanged"]
     Group {
-        /// All that are in it now.
+        /// All members after the change.
         members: Vec<Member>,
-        /// Who has left, with the reason.
         left: Vec<Leaving>,
-        /// Who has joined, with the reason.
         joined: Vec<Leaving>,
     },
     /// A peer has changed.
     Peer(PeerEvent),
-    /// Quorum's view of the membership; [`Peers`] knows already.
+    /// A notification from the quorum service. [`Peers`] has already been updated.
     Quorum {
-        /// Whether its members may act.
         quorate: bool,
-        /// Its ring's sequence number.
         ring_seq: u64,
-        /// Its members.
         members: Vec<Node>,
         /// The members that have run no resource manager since they booted, as far as is known.
         idle: Vec<Node>,
     },
-    /// More messages wait than is good: new work should wait, or no longer.
+    /// The send queue has become congested, or has recovered. New work should wait during
+    /// congestion.
     Congested(bool),
-    /// The membership daemon cannot be had as it must be: exit 100.
-    Refused {
-        /// Why.
-        why: String,
-    },
-    /// The membership daemon is gone, or we are out of the group: exit 102.
-    Lost {
-        /// Why.
-        why: String,
-    },
-    /// The group has been left as asked.
+    /// Corosync is unavailable or unsuitable. The daemon must exit with status 100.
+    #[deprecated = "later:Refused=StartFailed"]
+    Refused { why: String },
+    /// The connection was lost, or the daemon was evicted from its group. It must exit with status
+    /// 102.
+    Lost { why: String },
+    /// The daemon has left the group, as it requested.
     Left,
 }
 
-/// What it wants done.
+/// An action for the driver, or an event for the daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Connect to a local service.
-    Connect {
-        /// The connection's number.
-        conn: Conn,
-        /// The service's name.
-        service: &'static str,
-    },
-    /// Send a request.
-    Frame {
-        /// On this connection.
-        conn: Conn,
-        /// The request.
-        frame: Frame,
-    },
-    /// End a connection.
-    Close {
-        /// The connection.
-        conn: Conn,
-        /// Why.
-        why: String,
-    },
-    /// Say something to the administrator.
-    Log {
-        /// How important it is.
-        level: Level,
-        /// What.
-        text: String,
-    },
-    /// Something that the owner must know.
+    Connect { conn: Conn, service: &'static str },
+    Frame { conn: Conn, frame: Frame },
+    Close { conn: Conn, why: String },
+    Log { level: Level, text: String },
     Event(Event),
 }
 
-/// An output in the owner's hands.
+/// An [`Output`], sorted by its recipient.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Routed<J> {
-    /// To be handed on as it is.
+    /// The daemon passes this on to its driver.
     Output(edge::Output<J>),
-    /// To be handled.
+    /// The daemon handles this itself.
     Event(Event),
 }
 
 impl Output {
-    /// Sorts what the driver does from what the owner must know.
+    /// Separates the driver's outputs from the daemon's events.
     pub fn route<J>(self) -> Routed<J> {
         Routed::Output(match self {
             Self::Connect { conn, service } => {
@@ -194,15 +159,19 @@ impl Output {
     }
 }
 
-/// Why a message was not taken.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Why a message was not queued.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
-    /// So many wait that another would cost too much memory. Nothing is lost
-    /// but this one; who asked for it must be told.
+    /// The queue has reached its limit. Only this message is lost, and its requester must be
+    /// informed.
+    #[error("the CPG send queue is full")]
     Full,
-    /// It cannot be sent at all.
+    /// The message cannot be encoded.
+    #[error("{0}")]
     Message(MessageError),
-    /// The conversation is over, or the daemon joins no group.
+    /// The daemon is not in a group, or is leaving it.
+    #[error("there is no connection to the cluster")]
+    #[deprecated = "later:Over=Disconnected"]
     Over,
 }
 
@@ -214,132 +183,119 @@ impl SendError {
     }
 }
 
-impl std::fmt::Display for SendError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Full => f.write_str("the CPG send queue is full"),
-            Self::Message(why) => write!(f, "{why}"),
-            Self::Over => f.write_str("there is no connection to the cluster"),
-        }
-    }
-}
-
-impl std::error::Error for SendError {}
-
-/// The conversation. See the crate's header.
+/// A daemon's connections to Corosync, and its cache of peers.
 #[derive(Clone, Debug)]
 pub struct Cluster {
     config: Config,
     peers: Peers,
-    names: Names,
+    cmap: CmapClient,
     group: Group,
-    quorum: Quorum,
-    watch: Watch,
+    quorum: QuorumClient,
+    cfg: CfgClient,
     idle_marker: idle_marker::IdleMarker,
     shared: Shared,
     last_timer: Option<Timer>,
 }
 
-/// What all parts of the conversation use.
+/// The state that all connections share.
 #[derive(Clone, Debug)]
 struct Shared {
     out: VecDeque<Output>,
     timers: TimerTable<Timer>,
     next_conn: u64,
-    over: bool,
+    /// Set with [`Event::StartFailed`], [`Event::Lost`] or [`Event::Left`].
+    is_closed: bool,
 }
 
 impl Cluster {
-    /// Nothing is said until [`Cluster::start`].
+    /// Does not connect until [`Cluster::start`].
     pub fn new(config: Config) -> Self {
         Self {
             peers: Peers::new(config.reaping),
-            names: Names::default(),
+            cmap: CmapClient::default(),
             group: Group::new(config.kind, config.pid),
-            quorum: Quorum::default(),
-            watch: Watch::default(),
+            quorum: QuorumClient::default(),
+            cfg: CfgClient::default(),
             idle_marker: idle_marker::IdleMarker::default(),
             shared: Shared {
                 out: VecDeque::new(),
                 timers: TimerTable::new(),
                 next_conn: config.first_conn,
-                over: false,
+                is_closed: false,
             },
             last_timer: None,
             config,
         }
     }
 
-    /// Begins the conversation.
+    /// Starts connecting.
     pub fn start(&mut self) {
-        self.names.connect(&mut self.shared);
+        self.cmap.connect(&mut self.shared);
         if self.config.watch {
-            self.watch.connect(&mut self.shared);
+            self.cfg.connect(&mut self.shared);
         }
     }
 
-    /// Whether a connection is one of ours.
+    /// Whether a connection number is in this instance's range.
     pub fn owns(&self, conn: Conn) -> bool {
         (self.config.first_conn..self.config.first_conn + CONNS).contains(&conn.0)
     }
 
-    /// Handles an input if it concerns one of our connections, else gives it back.
+    /// Handles an input for one of the connections to Corosync. Any other input is returned.
+    #[deprecated = "later:take=handle_input"]
     pub fn take<R>(&mut self, now: Now, input: edge::Input<R>) -> Option<edge::Input<R>> {
         match input {
             edge::Input::Connected { conn, peer } if self.owns(conn) => {
-                self.connected(now, conn, peer);
+                self.connected(conn, peer);
             }
-            edge::Input::Frame { conn, frame } if self.owns(conn) => self.frame(now, conn, &frame),
+            edge::Input::Frame { conn, frame } if self.owns(conn) => {
+                self.on_frame(now, conn, &frame);
+            }
             edge::Input::Closed { conn, why } if self.owns(conn) => self.closed(now, conn, &why),
-            // Our own queue stays far below the driver's.
+            // The send window keeps the traffic far below the driver's limit.
             edge::Input::Blocked(conn) | edge::Input::Writable(conn) if self.owns(conn) => {}
             other => return Some(other),
         }
         None
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.shared.out.pop_front()
     }
 
-    /// When [`Cluster::handle_timeout`] wants to be called.
     pub fn poll_timeout(&self) -> Option<Mono> {
         self.shared.timers.next()
     }
 
-    /// Handles one due deadline.
+    /// Handles one timer that is due.
     pub fn handle_timeout(&mut self, now: Now) {
         self.last_timer = self.shared.timers.pop_due(now.mono);
         match self.last_timer {
-            Some(Timer::Names) => self.names.again(&mut self.shared),
-            Some(Timer::Group) => self.group.again(&mut self.shared),
-            Some(Timer::Resend) => self.group.resend(now, &mut self.shared),
-            Some(Timer::Stuck) => self.group.stuck(now, &mut self.shared),
+            Some(Timer::Cmap) => self.cmap.on_timeout(&mut self.shared),
+            Some(Timer::Group) => self.group.on_timeout(&mut self.shared),
+            Some(Timer::Resend) => self.group.resend(&mut self.shared),
+            Some(Timer::Stuck) => self.group.on_stuck_timeout(now, &mut self.shared),
             Some(Timer::Leave) if self.idle_marker.finish() => self.leave(now),
             Some(Timer::Leave) => self.group.leave_now(now, &mut self.shared),
             Some(Timer::Quorum) => self.quorum.connect(&mut self.shared),
-            Some(Timer::Watch) => self.watch.connect(&mut self.shared),
+            Some(Timer::Cfg) => self.cfg.connect(&mut self.shared),
             None => {}
         }
         self.finish_leaving();
     }
 
-    /// The timer of the last deadline that was handled, by name.
+    /// The name of the timer that was handled last.
     pub fn last_timer(&self) -> Option<&'static str> {
         self.last_timer.map(TimerId::name)
     }
 
-    /// All timers by name.
+    /// The names of all timers.
     pub fn timers() -> impl Iterator<Item = &'static str> {
         Timer::ALL.iter().map(|timer| timer.name())
     }
 
-    /// Queues a message; returns its number. Messages arrive in the order in
+    /// Queues a message, and returns its sequence number. Messages are delivered in the order in
     /// which they were queued.
-    ///
-    /// # Errors
-    /// It is not queued.
     pub fn send(
         &mut self,
         now: Now,
@@ -347,180 +303,182 @@ impl Cluster {
         kind: Kind,
         text: &[u8],
     ) -> Result<u32, SendError> {
-        if self.shared.over {
+        if self.shared.is_closed {
             return Err(SendError::Over);
         }
         self.group.send(now, to, kind, text, &mut self.shared)
     }
 
-    /// Leaves the group when what is queued has been sent, at the latest after
-    /// some seconds; [`Event::Left`] follows.
+    /// Leaves the group after the queued messages have been sent, or after a timeout.
+    /// [`Event::Left`] follows.
     pub fn leave(&mut self, now: Now) {
         self.group.leave(now, &mut self.shared);
         self.finish_leaving();
     }
 
-    /// As [`Cluster::leave`], but first marks this node as one that runs no resources.
+    /// Like [`Cluster::leave`], but first marks this node as one that runs no resources [VQ-17].
     pub fn leave_idle(&mut self, now: Now) {
         self.idle_marker.connect(&mut self.shared);
         self.shared.timers.arm(Timer::Leave, now.mono + std::time::Duration::from_secs(1));
     }
 
-    /// The peers.
     pub fn peers(&self) -> &Peers {
         &self.peers
     }
 
-    /// Changes what is known of the peers; what comes of it follows as events.
+    /// Modifies the peer cache, and queues the resulting events.
     pub fn with_peers<T>(&mut self, change: impl FnOnce(&mut Peers) -> T) -> T {
         let result = change(&mut self.peers);
-        self.shared.peer_events(&mut self.peers);
+        self.shared.forward_peer_events(&mut self.peers);
         result
     }
 
-    /// This node and its name, once the group has been joined.
+    /// The local node's ID and name, once Corosync has reported the ID.
     pub fn local(&self) -> Option<(Node, &str)> {
         self.group.local()
     }
 
     /// The cluster's name, once the node list is known and if it has one.
     pub fn cluster_name(&self) -> Option<&str> {
-        self.names.cluster_name()
+        self.cmap.cluster_name()
     }
 
-    /// Whether the membership daemon's map is there and all that had to be said to
-    /// it has been: the cluster's group is let in ([`Config::admit_gid`]).
+    /// Whether cmap is connected and the initial requests have completed, including the
+    /// authorization of [`Config::admit_gid`].
+    #[deprecated = "later:knows_map=is_cmap_ready"]
     pub fn knows_map(&self) -> bool {
-        self.names.is_settled()
+        self.cmap.is_ready()
     }
 
-    /// `logging.debug` of the membership daemon's map, for who had the cluster's
-    /// group admitted ([`Config::admit_gid`]) and hands the setting on.
+    /// The value of Corosync's `logging.debug`, which pacemakerd passes on to its children. It is
+    /// read only if [`Config::admit_gid`] is set.
     pub fn logging_debug(&self) -> Option<&str> {
-        self.names.debug()
+        self.cmap.debug()
     }
 
-    /// Tells Corosync whether all recovery waits for power or storage fencing [FAST-3].
+    /// Reports to Corosync whether all recovery waits for power or storage fencing [FAST-3].
     pub fn permit_fast_failover(&mut self, is_granted: bool) {
-        self.names.set_permit(is_granted);
-        self.names.resume(&mut self.shared);
+        self.cmap.set_permit(is_granted);
+        self.cmap.resume(&mut self.shared);
     }
 
-    /// Whether the last view of quorum was quorate.
+    /// Whether the last notification reported quorum.
     pub fn is_quorate(&self) -> bool {
         self.quorum.is_quorate()
     }
 
-    /// How many messages wait, those under way included.
+    /// The number of messages that are queued or in flight.
     pub fn queued(&self) -> usize {
         self.group.queued()
     }
 
-    /// Asks the membership daemon to end at once, as after a fatal error;
-    /// nothing when cfg is not watched.
+    /// Makes Corosync shut down at once, for example after a fatal error. It does nothing without a
+    /// connection to cfg.
+    #[deprecated = "later:shut_membership_down=shut_down_corosync"]
     pub fn shut_membership_down(&mut self) {
-        self.watch.shut_down(&mut self.shared);
+        self.cfg.shut_down(&mut self.shared);
     }
 
-    fn connected(&mut self, now: Now, conn: Conn, peer: Credentials) {
+    fn connected(&mut self, conn: Conn, peer: Credentials) {
         if peer.uid != 0 && peer.gid != 0 {
             let why = format!(
                 "the Corosync IPC provider is not running as root: process {} (uid: {}, gid: {})",
                 peer.pid, peer.uid, peer.gid
             );
-            return self.shared.refuse(why);
+            return self.shared.fail_start(why);
         }
-        if self.names.is(conn) {
-            self.names.connected(self.config.admit_gid, &mut self.shared);
-        } else if self.group.is(conn) {
+        if self.cmap.owns(conn) {
+            self.cmap.connected(self.config.admit_gid, &mut self.shared);
+        } else if self.group.owns(conn) {
             self.group.connected(&mut self.shared);
-        } else if self.quorum.is(conn) {
+        } else if self.quorum.owns(conn) {
             self.quorum.connected(&mut self.shared);
-        } else if self.watch.is(conn) {
-            self.watch.connected(now, &mut self.shared);
-        } else if self.idle_marker.is(conn) {
+        } else if self.cfg.owns(conn) {
+            self.cfg.connected(&mut self.shared);
+        } else if self.idle_marker.owns(conn) {
             self.idle_marker.join(self.config.pid, &mut self.shared);
         }
     }
 
-    fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
-        if self.shared.over {
+    fn on_frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
+        if self.shared.is_closed {
             return;
         }
-        let understood = if self.names.is(conn) {
-            self.names.frame(now, frame, &mut self.shared).map(|list| {
+        let result = if self.cmap.owns(conn) {
+            self.cmap.on_frame(now, frame, &mut self.shared).map(|list| {
                 if let Some(list) = list {
-                    self.listed(list);
+                    self.on_node_list(list);
                 }
-                self.names.resume(&mut self.shared);
+                self.cmap.resume(&mut self.shared);
             })
-        } else if self.group.is(conn) {
+        } else if self.group.owns(conn) {
             let host_name = &self.config.host_name;
-            self.group.frame(now, frame, &mut self.peers, host_name, &mut self.shared)
-        } else if self.quorum.is(conn) {
-            self.quorum.frame(now, frame, &mut self.peers, &mut self.shared)
-        } else if self.watch.is(conn) {
-            self.watch.frame(frame, &mut self.shared)
+            self.group.on_frame(now, frame, &mut self.peers, host_name, &mut self.shared)
+        } else if self.quorum.owns(conn) {
+            self.quorum.on_frame(now, frame, &mut self.peers, &mut self.shared)
+        } else if self.cfg.owns(conn) {
+            self.cfg.on_frame(frame, &mut self.shared);
+            Ok(())
         } else {
             self.leave_after_marker(now, conn);
             Ok(())
         };
-        if let Err(why) = understood {
+        if let Err(why) = result {
             let text =
                 format!("Dropping invalid message of type {} from Corosync: {why}", frame.id);
             self.shared.log(Level::Error, text);
         }
         if self.group.is_joined() && self.config.quorum {
-            self.quorum.connect_first(&mut self.shared);
+            self.quorum.connect_once(&mut self.shared);
         }
         self.finish_leaving();
     }
 
-    /// The node list is there: the group may be joined.
-    fn listed(&mut self, nodes: Vec<(Node, Option<String>)>) {
-        let unique = self.peers.set_nodelist(&nodes);
-        self.shared.peer_events(&mut self.peers);
-        match unique {
+    /// Applies a node list. The first one allows the daemon to join its group.
+    fn on_node_list(&mut self, nodes: Vec<(Node, Option<String>)>) {
+        let validation = self.peers.set_nodelist(&nodes);
+        self.shared.forward_peer_events(&mut self.peers);
+        match validation {
             Err(why) if self.group.is_idle() => {
-                return self.shared.refuse(format!("{why}: shutting down"));
+                return self.shared.fail_start(format!("{why}: shutting down"));
             }
-            // A list that was changed while we run does not stop what runs.
-            Err(why) => self.shared.log(Level::Error, why),
+            // An invalid change at run time is no reason to stop a working daemon.
+            Err(why) => self.shared.log(Level::Error, why.to_string()),
             Ok(()) => {}
         }
-        let cluster_name = self.names.cluster_name().map(str::to_string);
+        let cluster_name = self.cmap.cluster_name().map(str::to_string);
         self.shared.event(Event::NodeList { nodes, cluster_name });
-        self.group.connect_first(&mut self.shared);
+        self.group.connect_once(&mut self.shared);
     }
 
     fn closed(&mut self, now: Now, conn: Conn, why: &str) {
-        if self.names.is(conn) {
-            self.names.closed(now, why, &mut self.shared);
-        } else if self.group.is(conn) {
+        if self.cmap.owns(conn) {
+            self.cmap.closed(now, why, &mut self.shared);
+        } else if self.group.owns(conn) {
             self.group.closed(now, why, &mut self.shared);
-        } else if self.quorum.is(conn) {
+        } else if self.quorum.owns(conn) {
             self.quorum.closed(now, why, &mut self.shared);
-        } else if self.watch.is(conn) {
-            self.watch.closed(now, why, &mut self.shared);
+        } else if self.cfg.owns(conn) {
+            self.cfg.closed(now, why, &mut self.shared);
         }
         self.leave_after_marker(now, conn);
         self.finish_leaving();
     }
 
     fn leave_after_marker(&mut self, now: Now, conn: Conn) {
-        if self.idle_marker.is(conn) && self.idle_marker.finish() {
+        if self.idle_marker.owns(conn) && self.idle_marker.finish() {
             self.group.leave(now, &mut self.shared);
         }
     }
 
-    /// Once the group has been left the other connections have no use.
+    /// Closes the other connections after the group has been left.
     fn finish_leaving(&mut self) {
-        if !self.group.has_left() || self.shared.over {
+        if !self.group.has_left() || self.shared.is_closed {
             return;
         }
-        self.shared.over = true;
+        self.shared.is_closed = true;
         self.shared.timers.clear();
-        let conns = [self.names.conn(), self.quorum.conn(), self.watch.conn()];
+        let conns = [self.cmap.conn(), self.quorum.conn(), self.cfg.conn()];
         for conn in conns.into_iter().flatten() {
             self.shared
                 .out
@@ -531,15 +489,15 @@ impl Cluster {
 }
 
 impl Shared {
-    fn connect(&mut self, service: &'static str) -> Conn {
+    fn connect(&mut self, service: Service) -> Conn {
+        let service = service.ipc_name().expect("only services with a socket are used");
         let conn = Conn(self.next_conn);
         self.next_conn += 1;
         self.out.push_back(Output::Connect { conn, service });
         conn
     }
 
-    fn request(&mut self, conn: Conn, id: i32, body: Vec<u8>) {
-        let frame = Frame { channel: Channel::Request, id, error: 0, body };
+    fn send(&mut self, conn: Conn, frame: Frame) {
         self.out.push_back(Output::Frame { conn, frame });
     }
 
@@ -551,21 +509,21 @@ impl Shared {
         self.out.push_back(Output::Event(event));
     }
 
-    fn refuse(&mut self, why: String) {
-        if !std::mem::replace(&mut self.over, true) {
+    fn fail_start(&mut self, why: String) {
+        if !std::mem::replace(&mut self.is_closed, true) {
             self.timers.clear();
             self.event(Event::Refused { why });
         }
     }
 
-    fn lose(&mut self, why: String) {
-        if !std::mem::replace(&mut self.over, true) {
+    fn report_lost(&mut self, why: String) {
+        if !std::mem::replace(&mut self.is_closed, true) {
             self.timers.clear();
             self.event(Event::Lost { why });
         }
     }
 
-    fn peer_events(&mut self, peers: &mut Peers) {
+    fn forward_peer_events(&mut self, peers: &mut Peers) {
         while let Some(event) = peers.poll_event() {
             match event {
                 PeerEvent::Log { level, text } => self.log(level, text),
@@ -575,5 +533,5 @@ impl Shared {
     }
 }
 
-/// The mutations of the specification.
+/// The mutants of `docs/spec/messages.md`.
 pub const MUTANTS: &[&str] = &["LINK-1/remove", "LINK-1/weaken", "LINK-2/remove", "LINK-2/weaken"];

@@ -1,39 +1,39 @@
-//! Messages that wait, and those under way.
+//! [LINK-3] The queue of outgoing messages, and the window of those in flight.
 //!
-//! A message is under way until it comes back in the group's order. That is the
-//! window: the membership daemon's own queue stays short, and whoever does not
-//! get his messages back stops sending instead of filling memory.
+//! A message is in flight until it is delivered back to its sender. The window keeps Corosync's own
+//! queue short, and a daemon whose messages are not delivered stops sending instead of filling
+//! memory.
 
 use std::collections::VecDeque;
 
-/// Messages under way at once.
+/// The limit for the messages in flight.
 const WINDOW: usize = 256;
-/// Bytes under way at once; a longer message goes alone.
+/// The limit for the bytes in flight. A longer message is sent when nothing else is in flight.
 const WINDOW_BYTES: usize = 2 << 20;
-/// Messages that may wait.
-const WAITING_MAX: usize = 20_000;
-/// Bytes that may wait.
-const WAITING_BYTES_MAX: usize = 64 << 20;
-/// From here on it is said that they are many; at a quarter, no longer.
-const MANY: usize = 1_000;
-/// The same in bytes.
-const MANY_BYTES: usize = 16 << 20;
+/// The limit for the queued messages.
+const MAX_WAITING: usize = 20_000;
+/// The limit for the queued bytes.
+const MAX_WAITING_BYTES: usize = 64 << 20;
+/// The queue is congested from this many messages, until it has fallen to a quarter of that.
+const CONGESTED_AT: usize = 1_000;
+/// The same threshold in bytes.
+const CONGESTED_AT_BYTES: usize = 16 << 20;
 
-/// See the module's header.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Queue {
+pub(super) struct Queue {
     waiting: VecDeque<Vec<u8>>,
     waiting_bytes: usize,
-    under_way: VecDeque<usize>,
-    under_way_bytes: usize,
+    /// The length of each message in flight, oldest first.
+    in_flight: VecDeque<usize>,
+    in_flight_bytes: usize,
     congested: bool,
 }
 
 impl Queue {
-    /// Adds a message; `false` if there is no room.
-    pub(crate) fn push(&mut self, bytes: Vec<u8>) -> bool {
+    /// Adds a message. Returns `false` if the queue is full.
+    pub(super) fn push(&mut self, bytes: Vec<u8>) -> bool {
         let total = self.waiting_bytes + bytes.len();
-        if self.waiting.len() >= WAITING_MAX || total > WAITING_BYTES_MAX {
+        if self.waiting.len() >= MAX_WAITING || total > MAX_WAITING_BYTES {
             return false;
         }
         self.waiting_bytes = total;
@@ -41,42 +41,46 @@ impl Queue {
         true
     }
 
-    /// The next message to send, if the window lets it.
-    pub(crate) fn next(&mut self) -> Option<Vec<u8>> {
+    /// Takes the next message, if it fits in the window.
+    pub(super) fn next(&mut self) -> Option<Vec<u8>> {
         let len = self.waiting.front()?.len();
-        let room = self.under_way.len() < WINDOW && self.under_way_bytes + len <= WINDOW_BYTES;
-        if !room && !self.under_way.is_empty() {
+        let fits = self.in_flight.len() < WINDOW && self.in_flight_bytes + len <= WINDOW_BYTES;
+        if !fits && !self.in_flight.is_empty() {
             return None;
         }
         self.waiting_bytes -= len;
         self.waiting.pop_front()
     }
 
-    /// A message of `len` bytes has been handed over.
-    pub(crate) fn sent(&mut self, len: usize) {
-        self.under_way.push_back(len);
-        self.under_way_bytes += len;
+    /// Records that a message of `len` bytes has been sent to Corosync.
+    pub(super) fn sent(&mut self, len: usize) {
+        self.in_flight.push_back(len);
+        self.in_flight_bytes += len;
     }
 
-    /// The first of those under way has come back.
-    pub(crate) fn came_back(&mut self) {
-        self.under_way_bytes -= self.under_way.pop_front().unwrap_or(0);
+    /// Records the delivery of the oldest message in flight.
+    pub(super) fn on_delivered(&mut self) {
+        self.in_flight_bytes -= self.in_flight.pop_front().unwrap_or(0);
+        debug_assert!(self.in_flight_bytes == 0 || !self.in_flight.is_empty());
     }
 
-    /// Whether there are many, if that has changed.
-    pub(crate) fn congestion(&mut self) -> Option<bool> {
-        let many =
-            |share| self.waiting.len() >= MANY / share || self.waiting_bytes >= MANY_BYTES / share;
-        let now = if self.congested { many(4) } else { many(1) };
-        (std::mem::replace(&mut self.congested, now) != now).then_some(now)
+    /// Returns whether the queue is congested, but only if that has changed.
+    pub(super) fn congestion(&mut self) -> Option<bool> {
+        let exceeds = |divisor| {
+            self.waiting.len() >= CONGESTED_AT / divisor
+                || self.waiting_bytes >= CONGESTED_AT_BYTES / divisor
+        };
+        let is_congested = if self.congested { exceeds(4) } else { exceeds(1) };
+        (std::mem::replace(&mut self.congested, is_congested) != is_congested)
+            .then_some(is_congested)
     }
 
-    pub(crate) fn waiting(&self) -> usize {
+    pub(super) fn waiting(&self) -> usize {
         self.waiting.len()
     }
 
-    pub(crate) fn under_way(&self) -> usize {
-        self.under_way.len()
+    pub(super) fn in_flight(&self) -> usize {
+        self.in_flight.len()
     }
 }
 
@@ -95,9 +99,9 @@ mod tests {
             queue.sent(len);
         }
         assert_eq!(queue.next(), None);
-        queue.came_back();
+        queue.on_delivered();
         assert!(queue.next().is_some());
-        assert_eq!((queue.waiting(), queue.under_way()), (0, WINDOW - 1));
+        assert_eq!((queue.waiting(), queue.in_flight()), (0, WINDOW - 1));
     }
 
     #[test]
@@ -108,25 +112,25 @@ mod tests {
         assert!(queue.next().is_some());
         queue.sent(10);
         assert_eq!(queue.next(), None);
-        queue.came_back();
+        queue.on_delivered();
         assert!(queue.next().is_some());
     }
 
     #[test]
     fn what_waits_is_bounded_and_many_is_said() {
         let mut queue = Queue::default();
-        let mut said = Vec::new();
-        for _ in 0..WAITING_MAX {
+        let mut changes = Vec::new();
+        for _ in 0..MAX_WAITING {
             assert!(queue.push(vec![0; 1]));
-            said.extend(queue.congestion());
+            changes.extend(queue.congestion());
         }
         assert!(!queue.push(vec![0; 1]));
         while let Some(bytes) = queue.next() {
             queue.sent(bytes.len());
-            queue.came_back();
-            said.extend(queue.congestion());
+            queue.on_delivered();
+            changes.extend(queue.congestion());
         }
-        assert_eq!(said, [true, false]);
+        assert_eq!(changes, [true, false]);
         let megabyte = || vec![0; 1 << 20];
         assert_eq!((0..100).filter(|_| queue.push(megabyte())).count(), 64);
     }

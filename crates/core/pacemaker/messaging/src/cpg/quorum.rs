@@ -1,24 +1,23 @@
-//! Quorum's views of the membership.
+//! The controller's connection to the quorum service.
 
 use std::time::Duration;
 
 use crate::cluster::Peers;
-use corosync_proto::Status;
+use corosync_proto::quorum::{Notification, QuorateReply, QuorumType, Request, TrackFlags};
+use corosync_proto::{Service, Status};
 use sansio::Now;
 use sansio::edge::{Channel, Conn, Frame, Level};
 use sansio::wire::Malformed;
 
-use crate::cpg::layout::quorum;
 use crate::cpg::{Event, Shared, Timer};
 
-/// Tries to connect before the start is given up.
-const ATTEMPTS: u32 = 5;
+/// The connection attempts after which the daemon's start fails.
+const MAX_ATTEMPTS: u32 = 5;
 
-/// See the module's header.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Quorum {
+pub(super) struct QuorumClient {
     conn: Option<Conn>,
-    asked: bool,
+    has_started: bool,
     attempts: u32,
     state: State,
     quorate: bool,
@@ -29,63 +28,65 @@ enum State {
     #[default]
     Idle,
     Connecting,
-    Kind,
-    Quorate,
-    Tracking,
-    /// The first views may have no members: the ring is still forming.
+    QueryingType,
+    QueryingQuorate,
+    StartingTracking,
+    /// Notifications without members are ignored in this state, because the first ring is still
+    /// forming.
     Forming,
     Running,
 }
 
-impl Quorum {
-    pub(crate) fn is(&self, conn: Conn) -> bool {
+impl QuorumClient {
+    pub(super) fn owns(&self, conn: Conn) -> bool {
         self.conn == Some(conn)
     }
 
-    pub(crate) fn conn(&self) -> Option<Conn> {
+    pub(super) fn conn(&self) -> Option<Conn> {
         self.conn
     }
 
-    pub(crate) fn is_quorate(&self) -> bool {
+    pub(super) fn is_quorate(&self) -> bool {
         self.quorate
     }
 
-    pub(crate) fn connect_first(&mut self, shared: &mut Shared) {
-        if !std::mem::replace(&mut self.asked, true) {
+    pub(super) fn connect_once(&mut self, shared: &mut Shared) {
+        if !std::mem::replace(&mut self.has_started, true) {
             self.connect(shared);
         }
     }
 
-    pub(crate) fn connect(&mut self, shared: &mut Shared) {
+    pub(super) fn connect(&mut self, shared: &mut Shared) {
         self.state = State::Connecting;
-        self.conn = Some(shared.connect("quorum"));
+        self.conn = Some(shared.connect(Service::QUORUM));
     }
 
-    pub(crate) fn connected(&mut self, shared: &mut Shared) {
-        self.request(shared, State::Kind, quorum::KIND, Vec::new());
+    pub(super) fn connected(&mut self, shared: &mut Shared) {
+        self.request(shared, State::QueryingType, Request::GetType);
     }
 
-    pub(crate) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
+    pub(super) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
         self.conn = None;
         if self.state != State::Connecting {
-            return shared
-                .lose(format!("the connection to Corosync's quorum service was closed: {why}"));
+            return shared.report_lost(format!(
+                "the connection to Corosync's quorum service was closed: {why}"
+            ));
         }
         self.attempts += 1;
-        if self.attempts >= ATTEMPTS {
-            return shared.refuse(format!("Corosync's quorum service is unavailable: {why}"));
+        if self.attempts >= MAX_ATTEMPTS {
+            return shared.fail_start(format!("Corosync's quorum service is unavailable: {why}"));
         }
         let delay = Duration::from_secs(self.attempts.into());
         shared.timers.arm(Timer::Quorum, now.mono + delay);
     }
 
-    fn request(&mut self, shared: &mut Shared, state: State, id: i32, body: Vec<u8>) {
+    fn request(&mut self, shared: &mut Shared, state: State, request: Request) {
         let Some(conn) = self.conn else { return };
         self.state = state;
-        shared.request(conn, id, body);
+        shared.send(conn, request.encode());
     }
 
-    pub(crate) fn frame(
+    pub(super) fn on_frame(
         &mut self,
         now: Now,
         frame: &Frame,
@@ -94,42 +95,46 @@ impl Quorum {
     ) -> Result<(), Malformed> {
         if frame.channel == Channel::Event {
             return match frame.id {
-                quorum::NOTIFICATION => self.view(now, frame, peers, shared),
+                Notification::ID => self.on_notification(now, frame, peers, shared),
                 _ => Ok(()),
             };
         }
         if frame.error != Status::Ok.code() {
-            shared.refuse(format!("Corosync's quorum service returned error {}", frame.error));
+            shared.fail_start(format!("Corosync's quorum service returned error {}", frame.error));
             return Ok(());
         }
         match self.state {
-            State::Kind if quorum::number(&frame.body)? != quorum::KIND_SET => {
-                shared.refuse("Corosync quorum is not configured".into());
+            State::QueryingType if QuorumType::decode(&frame.body)? != QuorumType::SET => {
+                shared.fail_start("Corosync quorum is not configured".into());
             }
-            State::Kind => self.request(shared, State::Quorate, quorum::IS_QUORATE, Vec::new()),
-            State::Quorate => {
-                self.quorate = quorum::number(&frame.body)? != 0;
+            State::QueryingType => {
+                self.request(shared, State::QueryingQuorate, Request::GetQuorate);
+            }
+            State::QueryingQuorate => {
+                self.quorate = QuorateReply::decode(&frame.body)?.quorate;
                 match self.quorate {
                     true => shared.log(Level::Notice, "Quorum acquired".into()),
                     false => shared.log(Level::Warning, "No quorum".into()),
                 }
-                let body = quorum::track_start();
-                self.request(shared, State::Tracking, quorum::TRACK_START, body);
+                let flags = TrackFlags::CURRENT | TrackFlags::CHANGES | TrackFlags::IDLE_NODES;
+                self.request(shared, State::StartingTracking, Request::TrackStart(flags));
             }
-            State::Tracking => self.state = State::Forming,
+            State::StartingTracking => self.state = State::Forming,
             State::Idle | State::Connecting | State::Forming | State::Running => {}
         }
         Ok(())
     }
 
-    fn view(
+    fn on_notification(
         &mut self,
         now: Now,
         frame: &Frame,
         peers: &mut Peers,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
-        let quorum::Seen { quorate, ring_seq, members, idle } = quorum::view(&frame.body)?;
+        let Notification { quorate, ring_seq, members, idle } =
+            Notification::decode_strict(&frame.body)?;
+        let idle = idle.unwrap_or_default();
         let (level, text) = match (quorate, quorate == self.quorate) {
             (true, false) => (Level::Notice, "Quorum acquired"),
             (false, false) => (Level::Warning, "Quorum lost"),
@@ -146,7 +151,7 @@ impl Quorum {
         }
         self.state = State::Running;
         peers.view(now, &members, ring_seq);
-        shared.peer_events(peers);
+        shared.forward_peer_events(peers);
         shared.event(Event::Quorum { quorate, ring_seq, members, idle });
         Ok(())
     }

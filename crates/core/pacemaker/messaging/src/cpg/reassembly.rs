@@ -1,71 +1,81 @@
-//! Messages that come in parts, as those of more than a mebibyte do.
+//! Reassembles fragmented messages, which are those of about 1 MiB or more.
 
 use std::collections::BTreeMap;
 
+use corosync_proto::cpg::{Fragment, FragmentKind};
+
 use crate::cluster::{HEAD_LEN, Leaving, Member, TEXT_MAX};
 
-use crate::cpg::layout::cpg::{FIRST, LAST, Part};
+/// The longest message, in bytes.
+const MAX_MESSAGE_LEN: usize = TEXT_MAX + HEAD_LEN;
+/// The limit for all incomplete messages together, in bytes.
+const MAX_PENDING_LEN: usize = 2 * MAX_MESSAGE_LEN;
 
-/// A message is not longer; bytes.
-const WHOLE_MAX: usize = TEXT_MAX + HEAD_LEN;
-/// All that wait for their rest are not longer together; bytes.
-const ALL_MAX: usize = 2 * WHOLE_MAX;
-
-/// Beginnings by their senders.
+/// The incomplete message of each sender, by node ID and PID.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Assembly {
-    begun: BTreeMap<(u32, u32), Begun>,
+pub(super) struct Reassembly {
+    partial: BTreeMap<(u32, u32), Partial>,
 }
 
 #[derive(Clone, Debug)]
-struct Begun {
-    whole_len: usize,
+struct Partial {
+    total_len: usize,
     bytes: Vec<u8>,
 }
 
-impl Assembly {
-    /// Adds a part; the whole with the last one. A first part forgets what was
-    /// begun: its sender was interrupted and starts anew.
-    pub(crate) fn add(
+/// Why a fragmented message was dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum ReassemblyError {
+    #[error(
+        "the fragmented message exceeds its announced size or the limit ({received} of {total} \
+         bytes received)"
+    )]
+    TooLong { received: usize, total: usize },
+    #[error("the fragmented message is incomplete ({received} of {total} bytes received)")]
+    Incomplete { received: usize, total: usize },
+}
+
+impl Reassembly {
+    /// Adds a fragment, and returns the message if that completes it. A first fragment discards the
+    /// sender's incomplete message, because the sender was interrupted and has started again.
+    pub(super) fn add(
         &mut self,
         from: Member,
-        part: Part,
+        fragment: Fragment,
         bytes: &[u8],
-    ) -> Result<Option<Vec<u8>>, String> {
+    ) -> Result<Option<Vec<u8>>, ReassemblyError> {
         let sender = (from.node.0, from.pid);
-        let mut begun = match self.begun.remove(&sender) {
-            Some(begun) if part.kind != FIRST => begun,
-            _ if part.kind == FIRST => Begun { whole_len: part.whole_len, bytes: Vec::new() },
-            // Its beginning was before our time.
+        let mut partial = match self.partial.remove(&sender) {
+            Some(partial) if fragment.kind != FragmentKind::FIRST => partial,
+            _ if fragment.kind == FragmentKind::FIRST => {
+                Partial { total_len: fragment.total_len as usize, bytes: Vec::new() }
+            }
+            // The first fragment was delivered before this process joined, or has been dropped.
             _ => return Ok(None),
         };
-        let others: usize = self.begun.values().map(|other| other.bytes.len()).sum();
-        let len = begun.bytes.len() + bytes.len();
-        if begun.whole_len > WHOLE_MAX || len > begun.whole_len || others + len > ALL_MAX {
-            return Err(format!(
-                "the fragmented message exceeds its announced size or the limit ({len} of {} bytes \
-                 received)",
-                begun.whole_len
-            ));
+        let others: usize = self.partial.values().map(|other| other.bytes.len()).sum();
+        let len = partial.bytes.len() + bytes.len();
+        if partial.total_len > MAX_MESSAGE_LEN
+            || len > partial.total_len
+            || others + len > MAX_PENDING_LEN
+        {
+            return Err(ReassemblyError::TooLong { received: len, total: partial.total_len });
         }
-        begun.bytes.extend_from_slice(bytes);
-        if part.kind != LAST {
-            self.begun.insert(sender, begun);
+        partial.bytes.extend_from_slice(bytes);
+        if fragment.kind != FragmentKind::LAST {
+            self.partial.insert(sender, partial);
             return Ok(None);
         }
-        if begun.bytes.len() != begun.whole_len {
-            return Err(format!(
-                "the fragmented message is incomplete ({len} of {} bytes received)",
-                begun.whole_len
-            ));
+        if partial.bytes.len() != partial.total_len {
+            return Err(ReassemblyError::Incomplete { received: len, total: partial.total_len });
         }
-        Ok(Some(begun.bytes))
+        Ok(Some(partial.bytes))
     }
 
-    /// Forgets what those that have left had begun.
-    pub(crate) fn left(&mut self, left: &[Leaving]) {
-        for gone in left {
-            self.begun.remove(&(gone.member.node.0, gone.member.pid));
+    /// Discards the incomplete messages of processes that have left the group.
+    pub(super) fn discard_from(&mut self, left: &[Leaving]) {
+        for change in left {
+            self.partial.remove(&(change.member.node.0, change.member.pid));
         }
     }
 }
@@ -74,38 +84,44 @@ impl Assembly {
 mod tests {
     use super::*;
     use crate::cluster::Reason;
-    use crate::cpg::layout::cpg::CONTINUED;
+
     use sansio::cluster::Node;
 
-    fn part(kind: u32) -> Part {
-        Part { whole_len: 6, kind }
+    fn fragment(kind: FragmentKind) -> Fragment {
+        Fragment { total_len: 6, kind }
     }
 
     #[test]
     fn parts_of_several_senders_become_wholes() {
         let (a, b) = (Member { node: Node(1), pid: 1 }, Member { node: Node(2), pid: 1 });
-        let mut parts = Assembly::default();
-        assert_eq!(parts.add(a, part(CONTINUED), b"zz"), Ok(None));
-        assert_eq!(parts.add(a, part(FIRST), b"xx"), Ok(None));
-        assert_eq!(parts.add(a, part(FIRST), b"ab"), Ok(None));
-        assert_eq!(parts.add(b, part(FIRST), b"uvw"), Ok(None));
-        assert_eq!(parts.add(a, part(CONTINUED), b"cd"), Ok(None));
-        assert_eq!(parts.add(b, part(LAST), b"xyz"), Ok(Some(b"uvwxyz".to_vec())));
-        assert_eq!(parts.add(a, part(LAST), b"ef"), Ok(Some(b"abcdef".to_vec())));
+        let mut reassembly = Reassembly::default();
+        assert_eq!(reassembly.add(a, fragment(FragmentKind::CONTINUED), b"zz"), Ok(None));
+        assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"xx"), Ok(None));
+        assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"ab"), Ok(None));
+        assert_eq!(reassembly.add(b, fragment(FragmentKind::FIRST), b"uvw"), Ok(None));
+        assert_eq!(reassembly.add(a, fragment(FragmentKind::CONTINUED), b"cd"), Ok(None));
+        assert_eq!(
+            reassembly.add(b, fragment(FragmentKind::LAST), b"xyz"),
+            Ok(Some(b"uvwxyz".to_vec()))
+        );
+        assert_eq!(
+            reassembly.add(a, fragment(FragmentKind::LAST), b"ef"),
+            Ok(Some(b"abcdef".to_vec()))
+        );
     }
 
     #[test]
     fn wholes_have_their_length_and_end_with_their_sender() {
         let a = Member { node: Node(1), pid: 1 };
-        let mut parts = Assembly::default();
-        assert_eq!(parts.add(a, part(FIRST), b"abc"), Ok(None));
-        assert!(parts.add(a, part(LAST), b"de").is_err());
-        assert_eq!(parts.add(a, part(FIRST), b"abc"), Ok(None));
-        assert!(parts.add(a, part(CONTINUED), b"defg").is_err());
-        assert_eq!(parts.add(a, part(FIRST), b"abc"), Ok(None));
-        parts.left(&[Leaving { member: a, reason: Reason::NodeDown }]);
-        assert_eq!(parts.add(a, part(LAST), b"def"), Ok(None));
-        let huge = Part { whole_len: usize::MAX, kind: FIRST };
-        assert!(parts.add(a, huge, b"abc").is_err());
+        let mut reassembly = Reassembly::default();
+        assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"abc"), Ok(None));
+        assert!(reassembly.add(a, fragment(FragmentKind::LAST), b"de").is_err());
+        assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"abc"), Ok(None));
+        assert!(reassembly.add(a, fragment(FragmentKind::CONTINUED), b"defg").is_err());
+        assert_eq!(reassembly.add(a, fragment(FragmentKind::FIRST), b"abc"), Ok(None));
+        reassembly.discard_from(&[Leaving { member: a, reason: Reason::NodeDown }]);
+        assert_eq!(reassembly.add(a, fragment(FragmentKind::LAST), b"def"), Ok(None));
+        let huge = Fragment { total_len: u32::MAX, kind: FragmentKind::FIRST };
+        assert!(reassembly.add(a, huge, b"abc").is_err());
     }
 }

@@ -1,22 +1,23 @@
 //! Membership of a CPG group that the cluster does not depend on.
 //!
 //! Unlike [`crate::cpg::Cluster`], it carries plain bytes, may lose messages, and reconnects after
-//! any error instead of ending its owner.
+//! any error instead of making its owner exit.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::cluster::Member;
 use corosync_proto::Status;
+use corosync_proto::cpg::{ConfigChange, Delivery, LocalNodeReply, Request};
 use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Frame, Input, Output};
 use sansio::{Mono, NoJob};
 
-use crate::cpg::layout::cpg;
+use crate::cpg::convert;
 
-const RETRY: Duration = Duration::from_secs(1);
+const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
-/// What happens in the group.
+/// An event of the group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SideEvent {
     /// The processes that are in the group now, including this one.
@@ -29,7 +30,7 @@ pub enum SideEvent {
 enum LinkState {
     Down { retry_at: Mono },
     Connecting,
-    AskingNodeId,
+    QueryingNodeId,
     Joining(Node),
     Joined(Node),
 }
@@ -62,29 +63,29 @@ impl SideGroup {
             | Input::Closed { conn, .. } if *conn == self.conn)
     }
 
-    /// Handles an input. Those of other connections are ignored.
+    /// Handles an input. Inputs for other connections are ignored.
     pub fn handle(&mut self, now: Mono, input: &Input<NoJob>) -> Option<SideEvent> {
         match input {
             _ if !self.owns(input) => {}
             Input::Connected { peer, .. } if peer.uid == 0 => {
-                self.state = LinkState::AskingNodeId;
-                self.request(cpg::LOCAL_GET, Vec::new());
+                self.state = LinkState::QueryingNodeId;
+                self.request(&Request::LocalNode);
             }
             Input::Frame { frame, .. } if frame.channel == Channel::Event => {
                 return self.on_event(frame);
             }
-            Input::Frame { frame, .. } if frame.error == Status::Ok as i32 => {
-                if let (LinkState::AskingNodeId, Ok(node)) =
-                    (self.state, cpg::local_node(&frame.body))
+            Input::Frame { frame, .. } if frame.error == Status::Ok.code() => {
+                if let (LinkState::QueryingNodeId, Ok(LocalNodeReply(node))) =
+                    (self.state, LocalNodeReply::decode(&frame.body))
                 {
                     self.state = LinkState::Joining(node);
-                    self.request(cpg::JOIN, cpg::join(self.name, self.pid));
+                    self.request(&convert::join_request(self.name, self.pid));
                 }
             }
             _ => {
                 let why = format!("rejoining the group {}", self.name);
                 self.out.push_back(Output::Close { conn: self.conn, why });
-                self.state = LinkState::Down { retry_at: now + RETRY };
+                self.state = LinkState::Down { retry_at: now + RECONNECT_DELAY };
             }
         }
         None
@@ -93,7 +94,7 @@ impl SideGroup {
     /// Sends a message to all members. It is dropped unless this process is one.
     pub fn send(&mut self, bytes: &[u8]) {
         if self.local().is_some() {
-            self.request(cpg::MCAST, cpg::mcast(bytes));
+            self.request(&convert::mcast_request(bytes));
         }
     }
 
@@ -119,23 +120,22 @@ impl SideGroup {
     fn on_event(&mut self, frame: &Frame) -> Option<SideEvent> {
         let (LinkState::Joining(node) | LinkState::Joined(node)) = self.state else { return None };
         match frame.id {
-            cpg::CONFCHG => {
-                let members = cpg::change(&frame.body).ok()?.members;
+            ConfigChange::ID => {
+                let members = convert::members(&ConfigChange::decode(&frame.body).ok()?.members);
                 members.contains(&Member { node, pid: self.pid }).then(|| {
                     self.state = LinkState::Joined(node);
                     SideEvent::Members(members)
                 })
             }
-            cpg::DELIVER => {
-                let delivery = cpg::delivery(&frame.body).ok()?;
-                Some(SideEvent::Message(delivery.from, delivery.bytes.to_vec()))
+            Delivery::ID => {
+                let delivery = Delivery::decode(&frame.body).ok()?;
+                Some(SideEvent::Message(convert::sender(&delivery), delivery.payload.to_vec()))
             }
             _ => None,
         }
     }
 
-    fn request(&mut self, id: i32, body: Vec<u8>) {
-        let frame = Frame { channel: Channel::Request, id, error: 0, body };
-        self.out.push_back(Output::Frame { conn: self.conn, frame });
+    fn request(&mut self, request: &Request<'_>) {
+        self.out.push_back(Output::Frame { conn: self.conn, frame: request.encode() });
     }
 }

@@ -1,11 +1,36 @@
-//! Against a membership daemon that a test plays.
+//! Tests against a mock Corosync.
+//!
+//! The mock builds and reads the IPC structures by offset, which checks `corosync-proto`
+//! independently.
 
 use crate::cluster::{Reason, State};
 use sansio::{Rng, Wall};
 
 use super::*;
-use crate::cpg::layout::cpg::{FIRST, LAST, PART_MAX};
 use corosync_proto::Layout;
+use corosync_proto::cpg::MAX_FRAGMENT_LEN;
+use sansio::edge::Channel;
+
+// The message IDs of Corosync's `ipc_*.h`.
+const CMAP_SET: i32 = 0;
+const CMAP_GET: i32 = 2;
+const CMAP_CHANGED: i32 = 9;
+const CPG_JOIN: i32 = 0;
+const CPG_LEAVE: i32 = 1;
+const CPG_MCAST: i32 = 2;
+const CPG_LOCAL_GET: i32 = 4;
+const CPG_PARTIAL_MCAST: i32 = 12;
+const CPG_CONFCHG: i32 = 4;
+const CPG_DELIVER: i32 = 5;
+const CPG_PARTIAL_DELIVER: i32 = 17;
+const QUORUM_IS_QUORATE: i32 = 0;
+const QUORUM_KIND: i32 = 3;
+const QUORUM_NOTIFICATION: i32 = 3;
+const CFG_REPLY_TO_SHUTDOWN: i32 = 4;
+const CFG_TEST_SHUTDOWN: i32 = 10;
+
+const FIRST: u32 = 1;
+const LAST: u32 = 3;
 
 const OK: i32 = 1;
 const TRY_AGAIN: i32 = 6;
@@ -31,18 +56,18 @@ fn config() -> Config {
     }
 }
 
-/// The daemon under test with the map that is read to it.
-struct Play {
+/// The cluster connection under test, and the cmap keys that the mock serves.
+struct Mock {
     cluster: Cluster,
     map: Vec<(&'static str, &'static str)>,
     now: u64,
     log: Vec<String>,
-    /// Requests that the test answers itself.
+    /// The requests that the test replies to itself.
     held: Vec<(Conn, Frame)>,
     hold: Vec<(u64, i32)>,
 }
 
-impl Play {
+impl Mock {
     fn new(config: Config) -> Self {
         let map = vec![
             ("totem.cluster_name", "c"),
@@ -57,18 +82,18 @@ impl Play {
     }
 
     fn started(config: Config) -> Self {
-        let mut play = Self::new(config);
-        play.cluster.start();
-        play.run();
-        play
+        let mut mock = Self::new(config);
+        mock.cluster.start();
+        mock.run();
+        mock
     }
 
-    /// In the group with node 2.
+    /// Starts, and joins a group that also has a process on node 2.
     fn joined(config: Config) -> Self {
-        let mut play = Self::started(config);
-        play.change(&[(1, 77), (2, 20)], &[], &[(1, 77, 1)]);
-        play.log.clear();
-        play
+        let mut mock = Self::started(config);
+        mock.change(&[(1, 77), (2, 20)], &[], &[(1, 77, 1)]);
+        mock.log.clear();
+        mock
     }
 
     fn input(&mut self, input: edge::Input<()>) {
@@ -81,12 +106,12 @@ impl Play {
         self.input(edge::Input::Frame { conn: Conn(conn), frame });
     }
 
-    fn answer(&mut self, conn: Conn, id: i32, error: i32, body: Vec<u8>) {
+    fn reply(&mut self, conn: Conn, id: i32, error: i32, body: Vec<u8>) {
         let frame = Frame { channel: Channel::Response, id, error, body };
         self.input(edge::Input::Frame { conn, frame });
     }
 
-    /// Does what the daemon wants and writes the rest down.
+    /// Executes the outputs, and logs those that the tests check.
     fn run(&mut self) {
         while let Some(output) = self.cluster.poll_output() {
             match output {
@@ -102,7 +127,7 @@ impl Play {
                     self.log.push(format!("{level:?}: {text}"));
                 }
                 Output::Log { .. } => {}
-                Output::Event(event) => self.log.push(shown(&event)),
+                Output::Event(event) => self.log.push(describe(&event)),
             }
         }
     }
@@ -113,20 +138,20 @@ impl Play {
             return;
         }
         match (conn.0, frame.id) {
-            (1, layout::cmap::GET) => {
+            (1, CMAP_GET) => {
                 let (error, body) = self.lookup(&frame.body);
-                self.answer(conn, 0, error, body);
+                self.reply(conn, 0, error, body);
             }
-            (1, _) => self.answer(conn, 0, OK, Vec::new()),
-            (2, layout::cpg::LOCAL_GET) => {
-                self.answer(conn, 7, OK, Layout::response(32).u32(24, 1).finish());
+            (1, _) => self.reply(conn, 0, OK, Vec::new()),
+            (2, CPG_LOCAL_GET) => {
+                self.reply(conn, 7, OK, Layout::response(32).u32(24, 1).finish());
             }
-            (2, layout::cpg::MCAST) => self.log.push("mcast".into()),
-            (2, id) => self.answer(conn, id, OK, Vec::new()),
-            (3, layout::quorum::KIND | layout::quorum::IS_QUORATE) => {
-                self.answer(conn, 0, OK, Layout::response(32).u32(24, 1).finish());
+            (2, CPG_MCAST) => self.log.push("mcast".into()),
+            (2, id) => self.reply(conn, id, OK, Vec::new()),
+            (3, QUORUM_KIND | QUORUM_IS_QUORATE) => {
+                self.reply(conn, 0, OK, Layout::response(32).u32(24, 1).finish());
             }
-            (_, _) => self.answer(conn, 0, OK, Vec::new()),
+            (_, _) => self.reply(conn, 0, OK, Vec::new()),
         }
     }
 
@@ -142,7 +167,7 @@ impl Play {
             None => (11, value.bytes().chain([0]).collect()),
         };
         let layout = Layout::response(40).u64(24, bytes.len() as u64).u8(32, kind);
-        (OK, layout.then(&bytes).finish())
+        (OK, layout.append(&bytes).finish())
     }
 
     fn change(
@@ -151,13 +176,13 @@ impl Play {
         left: &[(u32, u32, u32)],
         joined: &[(u32, u32, u32)],
     ) {
-        self.event(2, layout::cpg::CONFCHG, change(members, left, joined));
+        self.event(2, CPG_CONFCHG, change(members, left, joined));
     }
 
     fn deliver(&mut self, node: u32, pid: u32, bytes: &[u8]) {
         let layout = Layout::response(184).count(24, 4).text(32, 128, "cib");
         let layout = layout.count(160, bytes.len()).u32(168, node).u32(176, pid);
-        self.event(2, layout::cpg::DELIVER, layout.then(bytes).finish());
+        self.event(2, CPG_DELIVER, layout.append(bytes).finish());
     }
 
     fn pass(&mut self, ms: u64) {
@@ -194,10 +219,10 @@ fn change(members: &[(u32, u32)], left: &[(u32, u32, u32)], joined: &[(u32, u32,
         .collect();
     let layout = Layout::response(184).count(24, 4).text(32, 128, "cib");
     let layout = layout.count(160, members.count()).count(168, joined.len()).count(176, left.len());
-    layout.then(&list).finish()
+    layout.append(&list).finish()
 }
 
-fn shown(event: &Event) -> String {
+fn describe(event: &Event) -> String {
     match event {
         Event::NodeList { nodes, cluster_name } => {
             let name = |n: &Option<String>| n.clone().unwrap_or_else(|| "?".into());
@@ -240,74 +265,74 @@ fn from_node_2(number: u32, text: &[u8]) -> Vec<u8> {
 
 #[test]
 fn names_first_then_the_group() {
-    let mut play = Play::started(config());
+    let mut mock = Mock::started(config());
     let expected = ["connect cmap", "list c 1=n1 2=n2", "connect cpg", "n1 member"];
-    assert_eq!(without_peers(play.logged()), expected);
-    play.change(&[(1, 77), (2, 20)], &[], &[(1, 77, 1)]);
+    assert_eq!(without_peers(mock.logged()), expected);
+    mock.change(&[(1, 77), (2, 20)], &[], &[(1, 77, 1)]);
     let expected = ["n2 member", "joined as 1 n1", "group 2 -0 +1"];
-    assert_eq!(without_peers(play.logged()), expected);
-    assert_eq!(play.cluster.local(), Some((Node(1), "n1")));
-    play.deliver(2, 20, &from_node_2(1, b"<a/>"));
-    assert_eq!(play.logged(), ["message n2 <a/>"]);
-    play.change(&[(1, 77)], &[(2, 20, 3)], &[]);
-    assert_eq!(without_peers(play.logged()), ["n2 lost", "group 1 -1 +0"]);
+    assert_eq!(without_peers(mock.logged()), expected);
+    assert_eq!(mock.cluster.local(), Some((Node(1), "n1")));
+    mock.deliver(2, 20, &from_node_2(1, b"<a/>"));
+    assert_eq!(mock.logged(), ["message n2 <a/>"]);
+    mock.change(&[(1, 77)], &[(2, 20, 3)], &[]);
+    assert_eq!(without_peers(mock.logged()), ["n2 lost", "group 1 -1 +0"]);
 }
 
 #[test]
 fn a_node_without_a_listed_name_takes_the_machines() {
-    let mut play = Play::new(config());
-    play.map = vec![("nodelist.node.0.nodeid", "#1"), ("nodelist.node.0.ring0_addr", "10.0.0.1")];
-    play.cluster.start();
-    play.run();
-    play.change(&[(1, 77)], &[], &[(1, 77, 1)]);
-    let log = without_peers(play.logged());
+    let mut mock = Mock::new(config());
+    mock.map = vec![("nodelist.node.0.nodeid", "#1"), ("nodelist.node.0.ring0_addr", "10.0.0.1")];
+    mock.cluster.start();
+    mock.run();
+    mock.change(&[(1, 77)], &[], &[(1, 77, 1)]);
+    let log = without_peers(mock.logged());
     assert_eq!(log[1], "list - 1=?");
     assert_eq!(log[4], "joined as 1 host");
 }
 
 #[test]
 fn a_join_that_is_not_possible_yet_is_tried_again() {
-    let mut play = Play::new(config());
-    play.hold = vec![(2, layout::cpg::JOIN)];
-    play.cluster.start();
-    play.run();
+    let mut mock = Mock::new(config());
+    mock.hold = vec![(2, CPG_JOIN)];
+    mock.cluster.start();
+    mock.run();
     for _ in 0..3 {
-        let (conn, _) = play.held.pop().expect("a join");
-        play.answer(conn, 0, TRY_AGAIN, Vec::new());
-        assert!(play.held.is_empty());
-        play.pass(5000);
+        let (conn, _) = mock.held.pop().expect("a join");
+        mock.reply(conn, 0, TRY_AGAIN, Vec::new());
+        assert!(mock.held.is_empty());
+        mock.pass(5000);
     }
-    let (conn, _) = play.held.pop().expect("a join");
-    play.answer(conn, 0, 14, Vec::new());
-    let last = play.logged().pop().expect("an event");
+    let (conn, _) = mock.held.pop().expect("a join");
+    mock.reply(conn, 0, 14, Vec::new());
+    let last = mock.logged().pop().expect("an event");
     assert_eq!(last, "refused: could not join process group 'cib': error 14");
 }
 
 #[test]
 fn without_a_membership_daemon_the_start_is_given_up() {
-    let mut play = Play::new(config());
-    play.hold = (1..10).map(|conn| (conn, -1)).collect();
-    play.cluster.start();
-    play.run();
+    let mut mock = Mock::new(config());
+    mock.hold = (1..10).map(|conn| (conn, -1)).collect();
+    mock.cluster.start();
+    mock.run();
     for conn in 1..=5 {
         let why = "refused".to_string();
-        play.input(edge::Input::Closed { conn: Conn(conn), why });
-        play.pass(5000);
+        mock.input(edge::Input::Closed { conn: Conn(conn), why });
+        mock.pass(5000);
     }
-    let log = play.logged();
+    let log = mock.logged();
     assert_eq!(log.iter().filter(|line| *line == "connect cmap").count(), 5);
     assert!(log.last().expect("an event").starts_with("refused: Corosync's CMAP service"));
 }
 
 #[test]
 fn only_root_is_believed_to_be_the_membership_daemon() {
-    let mut play = Play::new(config());
-    play.hold = vec![(1, -1)];
-    play.cluster.start();
-    play.run();
+    let mut mock = Mock::new(config());
+    mock.hold = vec![(1, -1)];
+    mock.cluster.start();
+    mock.run();
     let peer = Credentials { pid: 9, uid: 1000, gid: 1000 };
-    play.input(edge::Input::Connected { conn: Conn(1), peer });
-    let last = play.logged().pop().expect("an event");
+    mock.input(edge::Input::Connected { conn: Conn(1), peer });
+    let last = mock.logged().pop().expect("an event");
     assert!(
         last.starts_with("refused: the Corosync IPC provider is not running as root"),
         "{last}"
@@ -316,73 +341,73 @@ fn only_root_is_believed_to_be_the_membership_daemon() {
 
 #[test]
 fn an_evicted_daemon_is_told_so_and_nothing_more() {
-    let mut play = Play::joined(config());
-    play.change(&[(2, 20)], &[(1, 77, 3)], &[]);
-    let last = play.logged().pop().expect("an event");
+    let mut mock = Mock::joined(config());
+    mock.change(&[(2, 20)], &[(1, 77, 3)], &[]);
+    let last = mock.logged().pop().expect("an event");
     assert_eq!(last, "lost: the local node was evicted from process group cib");
-    play.deliver(2, 20, &from_node_2(1, b"<a/>"));
-    assert_eq!(play.logged(), [""; 0]);
-    assert_eq!(play.send(b"<b/>"), Err(SendError::Over));
+    mock.deliver(2, 20, &from_node_2(1, b"<a/>"));
+    assert_eq!(mock.logged(), [""; 0]);
+    assert_eq!(mock.send(b"<b/>"), Err(SendError::Over));
 }
 
 #[test]
 fn the_end_of_the_connection_is_the_end() {
-    let mut play = Play::joined(config());
-    play.input(edge::Input::Closed { conn: Conn(2), why: "hung up".into() });
+    let mut mock = Mock::joined(config());
+    mock.input(edge::Input::Closed { conn: Conn(2), why: "hung up".into() });
     assert_eq!(
-        play.logged(),
+        mock.logged(),
         ["lost: the connection to Corosync's CPG service was closed: hung up"]
     );
 }
 
 #[test]
 fn the_map_may_go_and_come_back() {
-    let mut play = Play::joined(config());
-    play.hold.push((3, -1));
-    play.input(edge::Input::Closed { conn: Conn(1), why: "hung up".into() });
-    play.pass(1000);
-    assert_eq!(play.logged(), ["connect cmap"]);
+    let mut mock = Mock::joined(config());
+    mock.hold.push((3, -1));
+    mock.input(edge::Input::Closed { conn: Conn(1), why: "hung up".into() });
+    mock.pass(1000);
+    assert_eq!(mock.logged(), ["connect cmap"]);
 }
 
 #[test]
 fn a_changed_node_list_is_read_when_it_is_quiet() {
-    let mut play = Play::joined(config());
-    play.map.extend([("nodelist.node.2.nodeid", "#3"), ("nodelist.node.2.name", "n3")]);
+    let mut mock = Mock::joined(config());
+    mock.map.extend([("nodelist.node.2.nodeid", "#3"), ("nodelist.node.2.name", "n3")]);
     for _ in 0..3 {
-        play.event(1, layout::cmap::CHANGED, Vec::new());
-        play.pass(100);
+        mock.event(1, CMAP_CHANGED, Vec::new());
+        mock.pass(100);
     }
-    assert_eq!(play.logged(), [""; 0]);
-    play.pass(100);
-    assert_eq!(without_peers(play.logged()), ["list c 1=n1 2=n2 3=n3"]);
+    assert_eq!(mock.logged(), [""; 0]);
+    mock.pass(100);
+    assert_eq!(without_peers(mock.logged()), ["list c 1=n1 2=n2 3=n3"]);
 }
 
 #[test]
 fn messages_wait_for_those_under_way() {
-    let mut play = Play::joined(config());
+    let mut mock = Mock::joined(config());
     for number in 1..=300 {
-        assert_eq!(play.send(b"<a/>"), Ok(number));
+        assert_eq!(mock.send(b"<a/>"), Ok(number));
     }
-    assert_eq!(play.logged().len(), 256);
-    assert_eq!(play.cluster.queued(), 300);
+    assert_eq!(mock.logged().len(), 256);
+    assert_eq!(mock.cluster.queued(), 300);
     for number in 1..=300 {
         let own = from_node_2(number, b"<a/>");
-        play.deliver(1, 77, &own);
+        mock.deliver(1, 77, &own);
     }
-    assert_eq!(play.cluster.queued(), 0);
-    assert_eq!(play.logged().iter().filter(|line| *line == "mcast").count(), 44);
-    assert_eq!(play.cluster.poll_timeout(), None);
+    assert_eq!(mock.cluster.queued(), 0);
+    assert_eq!(mock.logged().iter().filter(|line| *line == "mcast").count(), 44);
+    assert_eq!(mock.cluster.poll_timeout(), None);
 }
 
 #[test]
 fn messages_that_do_not_come_back_are_reported() {
-    let mut play = Play::joined(config());
-    assert_eq!(play.send(b"<a/>"), Ok(1));
-    play.pass(9_999);
-    assert_eq!(play.logged(), ["mcast"]);
-    play.pass(1);
+    let mut mock = Mock::joined(config());
+    assert_eq!(mock.send(b"<a/>"), Ok(1));
+    mock.pass(9_999);
+    assert_eq!(mock.logged(), ["mcast"]);
+    mock.pass(1);
     let warning = "Warning: Corosync is not delivering this daemon's CPG messages (1 in flight";
-    assert!(play.logged()[0].starts_with(warning));
+    assert!(mock.logged()[0].starts_with(warning));
 }
 
 #[test]
@@ -390,33 +415,36 @@ fn long_messages_go_in_parts_and_come_back_whole() {
     let mut rng = Rng::new(5);
     let text: Vec<u8> =
         (0..3 << 20).map(|_| 33 + u8::try_from(rng.below(90)).expect("a byte")).collect();
-    let mut play = Play::joined(config());
-    play.hold = vec![(2, layout::cpg::PARTIAL_MCAST)];
-    assert_eq!(play.send(&text), Ok(1));
-    assert_eq!(play.send(b"<behind/>"), Ok(2));
+    let mut mock = Mock::joined(config());
+    mock.hold = vec![(2, CPG_PARTIAL_MCAST)];
+    assert_eq!(mock.send(&text), Ok(1));
+    assert_eq!(mock.send(b"<behind/>"), Ok(2));
     let mut whole = Vec::new();
     let mut failures = vec![INTERRUPT, TRY_AGAIN];
-    while let Some((conn, frame)) = play.held.pop() {
+    while let Some((conn, frame)) = mock.held.pop() {
         let number = |at: usize| u32::from_le_bytes(frame.body[at..at + 4].try_into().expect("4"));
         let (len, part_len, kind) = (number(16), number(24), number(32));
         let part = &frame.body[40..];
-        assert_eq!((usize::try_from(part_len), part.len() <= PART_MAX), (Ok(part.len()), true));
+        assert_eq!(
+            (usize::try_from(part_len), part.len() <= MAX_FRAGMENT_LEN),
+            (Ok(part.len()), true)
+        );
         if kind == FIRST {
             whole.clear();
         } else if let Some(error) = failures.pop() {
-            play.answer(conn, 18, error, Vec::new());
-            play.pass(100);
+            mock.reply(conn, 18, error, Vec::new());
+            mock.pass(100);
             continue;
         }
         whole.extend_from_slice(part);
         assert_eq!(kind == LAST, whole.len() == usize::try_from(len).expect("small"));
-        assert!(!play.logged().contains(&"mcast".to_string()));
-        play.answer(conn, 18, OK, Vec::new());
+        assert!(!mock.logged().contains(&"mcast".to_string()));
+        mock.reply(conn, 18, OK, Vec::new());
     }
-    // It is longer than the window.
-    assert_eq!(play.logged(), [""; 0]);
-    play.deliver(1, 77, &whole);
-    assert_eq!(play.logged()[0], "mcast");
+    // The message exceeds the window, so the next one waits for its delivery.
+    assert_eq!(mock.logged(), [""; 0]);
+    mock.deliver(1, 77, &whole);
+    assert_eq!(mock.logged()[0], "mcast");
     let local = crate::cluster::Local { node: Node(1), name: "n1" };
     let read = crate::cluster::Message::decode(&whole, Node(1), 77, local).expect("well formed");
     assert!(read.expect("for us").text == text);
@@ -424,37 +452,37 @@ fn long_messages_go_in_parts_and_come_back_whole() {
 
 #[test]
 fn leaving_waits_for_what_is_queued() {
-    let mut play = Play::joined(config());
-    assert_eq!(play.send(b"<a/>"), Ok(1));
-    play.hold = vec![(2, layout::cpg::LEAVE)];
-    play.cluster.leave(at(0));
-    play.run();
-    assert_eq!(play.send(b"<b/>"), Err(SendError::Over));
-    assert!(play.held.is_empty());
-    play.deliver(1, 77, &from_node_2(1, b"<a/>"));
-    let (conn, _) = play.held.pop().expect("a leave");
-    play.log.clear();
-    play.answer(conn, 1, OK, Vec::new());
-    assert_eq!(play.logged(), ["close 2", "close 1", "left"]);
-    assert_eq!(play.cluster.poll_timeout(), None);
+    let mut mock = Mock::joined(config());
+    assert_eq!(mock.send(b"<a/>"), Ok(1));
+    mock.hold = vec![(2, CPG_LEAVE)];
+    mock.cluster.leave(at(0));
+    mock.run();
+    assert_eq!(mock.send(b"<b/>"), Err(SendError::Over));
+    assert!(mock.held.is_empty());
+    mock.deliver(1, 77, &from_node_2(1, b"<a/>"));
+    let (conn, _) = mock.held.pop().expect("a leave");
+    mock.log.clear();
+    mock.reply(conn, 1, OK, Vec::new());
+    assert_eq!(mock.logged(), ["close 2", "close 1", "left"]);
+    assert_eq!(mock.cluster.poll_timeout(), None);
 }
 
 #[test]
 fn leaving_does_not_wait_for_ever() {
-    let mut play = Play::joined(config());
-    assert_eq!(play.send(b"<a/>"), Ok(1));
-    play.hold = vec![(2, layout::cpg::LEAVE)];
-    play.cluster.leave(at(0));
-    play.run();
-    play.pass(2000);
-    assert_eq!(play.held.len(), 1);
-    play.pass(3000);
-    assert_eq!(play.logged().last().map(String::as_str), Some("left"));
+    let mut mock = Mock::joined(config());
+    assert_eq!(mock.send(b"<a/>"), Ok(1));
+    mock.hold = vec![(2, CPG_LEAVE)];
+    mock.cluster.leave(at(0));
+    mock.run();
+    mock.pass(2000);
+    assert_eq!(mock.held.len(), 1);
+    mock.pass(3000);
+    assert_eq!(mock.logged().last().map(String::as_str), Some("left"));
 }
 
 #[test]
 fn quorum_is_asked_for_once_the_group_is_joined() {
-    let mut play = Play::joined(Config { quorum: true, reaping: false, ..config() });
+    let mut mock = Mock::joined(Config { quorum: true, reaping: false, ..config() });
     let view = |members: &[u32], quorate| {
         let list: Vec<u8> = members.iter().flat_map(|node| node.to_le_bytes()).collect();
         let mut body =
@@ -463,14 +491,14 @@ fn quorum_is_asked_for_once_the_group_is_joined() {
         body.extend(list);
         body
     };
-    play.event(3, layout::quorum::NOTIFICATION, view(&[], 0));
-    assert_eq!(play.logged(), ["Warning: Quorum lost | membership=8 members=0"]);
-    play.event(3, layout::quorum::NOTIFICATION, view(&[1, 2], 1));
-    assert_eq!(without_peers(play.logged()), ["n1 member", "n2 member", "quorum true 2"]);
-    assert!(play.cluster.is_quorate());
-    play.input(edge::Input::Closed { conn: Conn(3), why: "hung up".into() });
+    mock.event(3, QUORUM_NOTIFICATION, view(&[], 0));
+    assert_eq!(mock.logged(), ["Warning: Quorum lost | membership=8 members=0"]);
+    mock.event(3, QUORUM_NOTIFICATION, view(&[1, 2], 1));
+    assert_eq!(without_peers(mock.logged()), ["n1 member", "n2 member", "quorum true 2"]);
+    assert!(mock.cluster.is_quorate());
+    mock.input(edge::Input::Closed { conn: Conn(3), why: "hung up".into() });
     assert_eq!(
-        play.logged(),
+        mock.logged(),
         ["lost: the connection to Corosync's quorum service was closed: hung up"]
     );
 }
@@ -478,18 +506,18 @@ fn quorum_is_asked_for_once_the_group_is_joined() {
 #[test]
 fn pacemakerd_lets_the_group_in_and_objects_to_shutdowns() {
     let config = Config { kind: None, watch: true, admit_gid: Some(115), ..config() };
-    let mut play = Play::new(config);
-    play.hold = vec![(1, layout::cmap::SET), (2, layout::cfg::REPLY_TO_SHUTDOWN)];
-    play.cluster.start();
-    play.run();
-    let (conn, frame) = play.held.pop().expect("a value to set");
+    let mut mock = Mock::new(config);
+    mock.hold = vec![(1, CMAP_SET), (2, CFG_REPLY_TO_SHUTDOWN)];
+    mock.cluster.start();
+    mock.run();
+    let (conn, frame) = mock.held.pop().expect("a value to set");
     let key: Vec<u8> = frame.body[8..].iter().copied().take_while(|byte| *byte != 0).collect();
     assert_eq!(key, b"uidgid.gid.115");
     assert_eq!(&frame.body[264..], [1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 1]);
-    play.answer(conn, 0, OK, Vec::new());
-    assert_eq!(without_peers(play.logged()), ["connect cmap", "connect cfg", "list c 1=n1 2=n2"]);
-    play.event(2, layout::cfg::TEST_SHUTDOWN, vec![0; 8]);
-    let (_, frame) = play.held.pop().expect("a reply");
+    mock.reply(conn, 0, OK, Vec::new());
+    assert_eq!(without_peers(mock.logged()), ["connect cmap", "connect cfg", "list c 1=n1 2=n2"]);
+    mock.event(2, CFG_TEST_SHUTDOWN, vec![0; 8]);
+    let (_, frame) = mock.held.pop().expect("a reply");
     assert_eq!(frame.body, [0; 8]);
 }
 
@@ -497,18 +525,14 @@ fn pacemakerd_lets_the_group_in_and_objects_to_shutdowns() {
 fn mutated_frames_never_panic() {
     let mut rng = Rng::new(0x6c69_6e6b);
     let bodies = [
-        (2, layout::cpg::CONFCHG, change(&[(1, 77), (2, 20)], &[(3, 1, 3)], &[(1, 77, 1)])),
-        (2, layout::cpg::DELIVER, Layout::response(184).count(160, 8).then(&[1; 8]).finish()),
-        (
-            2,
-            layout::cpg::PARTIAL_DELIVER,
-            Layout::response(200).count(160, 8).then(&[1; 8]).finish(),
-        ),
-        (3, layout::quorum::NOTIFICATION, Layout::response(48).u32(40, 1).finish()),
-        (1, layout::cmap::CHANGED, vec![0; 300]),
+        (2, CPG_CONFCHG, change(&[(1, 77), (2, 20)], &[(3, 1, 3)], &[(1, 77, 1)])),
+        (2, CPG_DELIVER, Layout::response(184).count(160, 8).append(&[1; 8]).finish()),
+        (2, CPG_PARTIAL_DELIVER, Layout::response(200).count(160, 8).append(&[1; 8]).finish()),
+        (3, QUORUM_NOTIFICATION, Layout::response(48).u32(40, 1).finish()),
+        (1, CMAP_CHANGED, vec![0; 300]),
     ];
     for round in 0..3000 {
-        let mut play = Play::joined(Config { quorum: true, ..config() });
+        let mut mock = Mock::joined(Config { quorum: true, ..config() });
         for _ in 0..4 {
             let (conn, id, mut body) = bodies[round % bodies.len()].clone();
             let at = usize::try_from(rng.below(body.len() as u64)).expect("small");
@@ -520,8 +544,8 @@ fn mutated_frames_never_panic() {
             let channel = if rng.chance(100) { Channel::Response } else { Channel::Event };
             let frame = Frame { channel, id, error: OK, body };
             let _ =
-                play.cluster.take::<()>(at_zero(), edge::Input::Frame { conn: Conn(conn), frame });
-            while play.cluster.poll_output().is_some() {}
+                mock.cluster.take::<()>(at_zero(), edge::Input::Frame { conn: Conn(conn), frame });
+            while mock.cluster.poll_output().is_some() {}
         }
     }
 }
@@ -536,7 +560,7 @@ fn reasons_have_their_numbers() {
     assert_eq!(Reason::from_number(9), Reason::Other(9));
 }
 
-/// Every planted mistake makes one of the rules' tests fail.
+/// Each mutant makes one of the rules' tests fail.
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {

@@ -1,5 +1,5 @@
-//! Builds the C client, and runs commands beside our node or beside the
-//! reference's daemon, each in namespaces of its own.
+//! Builds the C client, and runs commands against Systole's services or upstream's daemon, each in
+//! its own namespaces.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -7,12 +7,12 @@ use std::sync::OnceLock;
 
 const HERE: &str = env!("CARGO_MANIFEST_DIR");
 
-/// The compiled `talk.c`, made once for this process.
+/// The compiled `talk.c`. It is built once per process.
 pub(crate) fn talk() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     BUILT.get_or_init(|| {
-        let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
-        let program = folder.join(format!("talk-{}", std::process::id()));
+        let directory = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
+        let program = directory.join(format!("talk-{}", std::process::id()));
         let source = Path::new(HERE).join("tests/single_node/c/talk.c");
         let built = Command::new("gcc")
             .args(["-O1", "-o"])
@@ -28,12 +28,13 @@ pub(crate) fn talk() -> &'static Path {
 
 /// What a command printed, with its exit code in the last line.
 pub(crate) fn transcript(output: &Output) -> String {
-    let [said, errors] = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
-    let mut lines: Vec<&str> = said.lines().filter(|line| !line.starts_with("Date:")).collect();
-    // libcpg tells when it waits for a busy daemon between the parts of a large message.
+    let [stdout, errors] =
+        [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
+    let mut lines: Vec<&str> = stdout.lines().filter(|line| !line.starts_with("Date:")).collect();
+    // libcpg prints this while it waits for a busy daemon between the fragments of a message.
     let errors: Vec<&str> =
         errors.lines().filter(|line| !line.starts_with("sleep. counter=")).collect();
-    // A tool writes its errors on a stream of its own, so their order means nothing.
+    // The order of stderr relative to stdout is undefined, so the lines are sorted.
     if !errors.is_empty() {
         lines.extend(errors);
         lines.sort_unstable();
@@ -41,7 +42,7 @@ pub(crate) fn transcript(output: &Output) -> String {
     format!("{}\nexit {:?}\n", lines.join("\n"), output.status.code())
 }
 
-/// Runs a command beside Debian's daemon, which is alone in new namespaces.
+/// Runs a command against Debian's daemon, which is started in new namespaces.
 pub(crate) fn on_reference(command: &[&str]) -> String {
     let script = Path::new(HERE).join("tests/single_node/c/reference.sh");
     let output = Command::new("unshare")
@@ -59,9 +60,9 @@ pub(crate) fn on_reference(command: &[&str]) -> String {
     transcript(&output)
 }
 
-/// Runs a command beside our node.
-pub(crate) fn on_ours(solo: &compare::single_node::Solo, command: &[&str]) -> String {
-    let mut run = solo.command(command[0]);
+/// Runs a command against Systole's services.
+pub(crate) fn on_ours(node: &compare::single_node::SingleNode, command: &[&str]) -> String {
+    let mut run = node.command(command[0]);
     transcript(
         &run.args(&command[1..]).output().expect("nsenter is needed: apt install util-linux"),
     )

@@ -1,4 +1,4 @@
-//! The service against Debian's `corosync-cmapctl`, beside Debian's daemon.
+//! Compares the output of Debian's `corosync-cmapctl` on Systole's cmap and on Debian's daemon.
 //!
 //! Needs root (namespaces) and Debian's package `corosync`.
 
@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::process::{Command, Output};
 
 use qb_ipc::{Event, Server, ServerConfig, allow_all};
-use services::cmap::service::{self, Service};
+use services::cmap::service::{self, CmapService};
 use services::cmap::stats::NoStats;
 use services::cmap::{Store, Value, access};
 
-/// What a user does with a map; everything printed is compared.
+/// Typical uses of the map. All of their output is compared.
 const SCRIPT: &str = r#"
 exec 2>&1
 c=corosync-cmapctl
@@ -53,9 +53,9 @@ cat $D/out
 const CONF: &str = "totem {\n version: 2\n transport: udpu\n}\n\
     nodelist {\n node {\n  nodeid: 1\n  name: one\n  ring0_addr: 127.0.0.1\n }\n}\n";
 
-struct Folder(PathBuf);
+struct TempDir(PathBuf);
 
-impl Folder {
+impl TempDir {
     fn new(name: &str) -> Self {
         let path = std::env::temp_dir().join(format!("cmap-{}-{name}", std::process::id()));
         std::fs::create_dir_all(&path).expect("a folder for the test");
@@ -67,9 +67,9 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for TempDir {
     fn drop(&mut self) {
-        // What remains in the temporary folder harms no other test.
+        // A leftover temporary directory does not affect other tests.
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }
@@ -92,8 +92,8 @@ fn printed(output: &Output) -> String {
 }
 
 fn of_reference() -> Output {
-    let folder = Folder::new("reference");
-    let conf = folder.0.join("corosync.conf");
+    let directory = TempDir::new("reference");
+    let conf = directory.0.join("corosync.conf");
     std::fs::write(&conf, CONF).expect("a file for the test");
     let script = format!(
         "set -e; ip link set lo up; for d in /run /dev/shm /var/lib/corosync; do mount -t tmpfs none $d; done; set +e\n\
@@ -101,7 +101,7 @@ fn of_reference() -> Output {
          while kill -0 $daemon && ! corosync-cmapctl >/dev/null 2>&1; do sleep 0.05; done\n\
          ( {} )\nkill $daemon; wait $daemon",
         conf.display(),
-        folder.script()
+        directory.script()
     );
     Command::new("unshare")
         .args(["--net", "--mount", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"])
@@ -110,17 +110,17 @@ fn of_reference() -> Output {
         .expect("unshare (package util-linux); and root and the package corosync")
 }
 
-/// Runs on a thread of its own, whose network namespace it leaves.
+/// Must run on its own thread, because it moves the thread to a new network namespace.
 fn of_ours() -> Output {
     nix::sched::unshare(nix::sched::CloneFlags::CLONE_NEWNET).expect("root, for a namespace");
-    let folder = Folder::new("ours");
+    let directory = TempDir::new("ours");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.expect("a runtime").block_on(async {
-        let config = ServerConfig::new(service::NAME);
+        let config = ServerConfig::new("cmap");
         let mut server = Server::listen(config, allow_all()).expect("a socket");
-        let (mut service, mut store) = (Service::new(), store());
+        let (mut service, mut store) = (CmapService::new(), store());
         let mut client = tokio::process::Command::new("sh");
-        let client = client.args(["-c", &folder.script()]).output();
+        let client = client.args(["-c", &directory.script()]).output();
         tokio::pin!(client);
         loop {
             tokio::select! {
@@ -146,7 +146,7 @@ fn store() -> Store {
     store
 }
 
-fn handle(event: Event, server: &mut Server, service: &mut Service, store: &mut Store) {
+fn handle(event: Event, server: &mut Server, service: &mut CmapService, store: &mut Store) {
     match event {
         Event::Accepted { conn, .. } => service.accepted(conn),
         Event::Closed { conn, .. } => service.closed(conn, store),

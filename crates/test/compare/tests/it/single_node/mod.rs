@@ -1,4 +1,4 @@
-//! Unmodified clients on our services and on the reference's daemon, compared.
+//! Compares unmodified clients on Systole's services and on upstream's daemon.
 
 mod kit;
 mod map;

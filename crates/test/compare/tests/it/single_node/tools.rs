@@ -1,6 +1,6 @@
-//! Debian's tools print on our services what they print on their own.
+//! Debian's tools print the same on Systole's services as on upstream's daemon.
 
-use compare::single_node::Solo;
+use compare::single_node::SingleNode;
 
 use crate::single_node::kit::{assert_same, on_ours, on_reference, one_vote};
 
@@ -33,13 +33,13 @@ const COMMANDS: &[&[&str]] = &[
 
 #[test]
 fn tools_print_the_same() {
-    let solo = Solo::start(one_vote()).expect("a node of ours");
+    let node = SingleNode::start(one_vote()).expect("a node of ours");
     let lines: Vec<String> = COMMANDS.iter().map(|command| command.join(" ")).collect();
     let script = lines.iter().map(|line| format!("echo '== {line}'; {line} 2>&1; echo rc=$?\n"));
     let script: String = script.collect();
     let command = ["bash", "-c", &script];
-    let (ours, theirs) = (on_ours(&solo, &command), on_reference(&command));
+    let (ours, theirs) = (on_ours(&node, &command), on_reference(&command));
     assert!(theirs.contains("Quorate:          Yes"), "{theirs}");
     assert_same(&ours, &theirs);
-    solo.stop();
+    node.stop();
 }

@@ -1,28 +1,28 @@
-//! Everything that a client of cpg, quorum, votequorum and cfg is told.
+//! Compares all replies and events that a C client gets from CPG, quorum, votequorum and cfg.
 
-use compare::single_node::Solo;
+use compare::single_node::SingleNode;
 
 use crate::single_node::kit::{assert_same, on_ours, on_reference, one_vote, talk};
 
 #[test]
 fn a_client_in_c_is_told_what_the_reference_tells_it() {
     let talk = talk().to_str().expect("a path in UTF-8");
-    let solo = Solo::start(one_vote()).expect("a node of ours");
-    let ours = on_ours(&solo, &[talk]);
+    let node = SingleNode::start(one_vote()).expect("a node of ours");
+    let ours = on_ours(&node, &[talk]);
     let theirs = on_reference(&[talk]);
     assert!(theirs.lines().count() > 80, "the reference says little: {theirs}");
     assert_same(&ours, &theirs);
-    solo.stop();
+    node.stop();
 }
 
 #[test]
 fn a_confirmed_shutdown_ends_the_node() {
-    let solo = Solo::start(one_vote()).expect("a node of ours");
-    let said = on_ours(&solo, &["corosync-cfgtool", "-H"]);
-    assert_same(&said, &on_reference(&["corosync-cfgtool", "-H"]));
-    while !solo.has_ended() {
+    let node = SingleNode::start(one_vote()).expect("a node of ours");
+    let output = on_ours(&node, &["corosync-cfgtool", "-H"]);
+    assert_same(&output, &on_reference(&["corosync-cfgtool", "-H"]));
+    while !node.has_exited() {
         std::thread::yield_now();
     }
-    let log = solo.stop();
+    let log = node.stop();
     assert!(log.iter().any(|line| line == "Node 1 was shut down by sysadmin"), "{log:?}");
 }

@@ -1,69 +1,60 @@
-//! The client in its group: joining, sending, being delivered, leaving.
+//! The simulated client's process group: joining, sending, receiving and leaving.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use corosync_proto::{Layout, Service, Status};
+use corosync_proto::cpg::{
+    Ack, ConfigChange, Delivery, Fragment, FragmentKind, GroupName, JoinFlags, Member, Ordering,
+    Request, RingChange,
+};
+use corosync_proto::{Service, Status};
 use sansio::Rng;
 use sansio::edge::{Channel, Frame};
 use sansio::observe::{Event, Node, RingId};
 
 use super::message::{HEADER, Message, Stream};
-use super::{Body, Lines};
+use super::{Connections, well_formed};
 use crate::corosync::shape::Work;
 
 const NAME: &[u8] = b"sim";
 
-const JOIN: i32 = 0;
-const LEAVE: i32 = 1;
-const MCAST: i32 = 2;
-const PARTIAL_MCAST: i32 = 12;
-const JOIN_ANSWER: i32 = 0;
-const LEAVE_ANSWER: i32 = 1;
-const PARTIAL_ANSWER: i32 = 18;
-const CONFCHG: i32 = 4;
-const DELIVER: i32 = 5;
-const TOTEM_CONFCHG: i32 = 13;
-const PARTIAL_DELIVER: i32 = 17;
+/// The daemon ignores the requested ordering.
+const ORDERING: Ordering = Ordering::UNORDERED;
 
-const FIRST: u32 = 1;
-const CONTINUED: u32 = 2;
-const LAST: u32 = 3;
-
-/// More own messages on the way than this, and the client waits.
-const ON_THE_WAY: u64 = 24;
-/// Bytes of one part.
-const PART: usize = 300_000;
+/// The client stops sending while this many of its messages are in flight.
+const MAX_IN_FLIGHT: u64 = 24;
+/// The size of a fragment, in bytes.
+const FRAGMENT_LEN: usize = 300_000;
 
 pub(super) const STATES: &[&str] = &["apart", "connected", "joining", "joined", "leaving"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    Apart,
+    Disconnected,
     Connected,
     Joining,
     Joined,
     Leaving,
 }
 
-/// A message that is being sent in parts.
+/// A message that is being sent in fragments.
 #[derive(Debug)]
-struct Sending {
+struct Outgoing {
     bytes: Vec<u8>,
-    /// Bytes that have been taken.
+    /// The number of bytes that Corosync has accepted.
     sent: usize,
-    /// A part waits for its answer.
-    waits: bool,
+    /// Whether a fragment's reply is pending.
+    is_pending: bool,
 }
 
-/// A message that arrives in parts.
+/// A fragmented message that is being received.
 #[derive(Debug)]
-struct Arriving {
+struct Incoming {
     bytes: Vec<u8>,
-    /// The ring in which its first part was delivered.
+    /// The ring in which its first fragment was delivered.
     ring: Option<RingId>,
 }
 
-/// The client's part in its group.
+/// The client's state in its group. A session lasts from a join to the leave or disconnection.
 #[derive(Debug)]
 pub(super) struct Group {
     me: Node,
@@ -71,16 +62,16 @@ pub(super) struct Group {
     epoch: u64,
     sessions: u64,
     state: State,
-    /// The ring that it was told of last on this connection.
-    told: Option<RingId>,
-    /// The same, in this session.
+    /// The last ring that was reported on this connection.
+    reported_ring: Option<RingId>,
+    /// The last ring that was reported in this session.
     ring: Option<RingId>,
     members: BTreeSet<(Node, u32)>,
-    /// Own messages sent and delivered in this session.
+    /// The number of the client's own messages that were sent and delivered in this session.
     sent: BTreeMap<Stream, u64>,
     delivered: BTreeMap<Stream, u64>,
-    sending: Option<Sending>,
-    arriving: BTreeMap<(Node, u32), Arriving>,
+    outgoing: Option<Outgoing>,
+    incoming: BTreeMap<(Node, u32), Incoming>,
 }
 
 impl Group {
@@ -90,14 +81,14 @@ impl Group {
             pid: 100 + u32::try_from(epoch).unwrap_or(u32::MAX - 100),
             epoch,
             sessions: 0,
-            state: State::Apart,
-            told: None,
+            state: State::Disconnected,
+            reported_ring: None,
             ring: None,
             members: BTreeSet::new(),
             sent: BTreeMap::new(),
             delivered: BTreeMap::new(),
-            sending: None,
-            arriving: BTreeMap::new(),
+            outgoing: None,
+            incoming: BTreeMap::new(),
         }
     }
 
@@ -105,78 +96,75 @@ impl Group {
         STATES[self.state as usize]
     }
 
-    pub(super) fn connected(&mut self, lines: &mut Lines) {
+    pub(super) fn connected(&mut self, connections: &mut Connections) {
         self.state = State::Connected;
-        self.join(lines);
+        self.join(connections);
     }
 
     pub(super) fn closed(&mut self) {
-        self.state = State::Apart;
-        self.told = None;
-        self.forget();
+        self.state = State::Disconnected;
+        self.reported_ring = None;
+        self.end_session();
     }
 
-    fn forget(&mut self) {
+    fn end_session(&mut self) {
         self.sessions += 1;
         self.ring = None;
         self.members.clear();
         self.sent.clear();
         self.delivered.clear();
-        self.sending = None;
-        self.arriving.clear();
+        self.outgoing = None;
+        self.incoming.clear();
     }
 
-    fn join(&mut self, lines: &mut Lines) {
+    fn join(&mut self, connections: &mut Connections) {
         self.state = State::Joining;
-        lines.request(Service::CPG, JOIN, self.process().u32(168, 1).finish());
-    }
-
-    /// The group's name and the process; a request's offsets lie eight below a
-    /// response's, by which these count.
-    fn process(&self) -> Layout {
-        Layout::response(176).count(24, NAME.len()).raw(32, NAME).u32(160, self.pid)
+        let flags = JoinFlags::DELIVER_INITIAL_TOTEM_CONF;
+        send(connections, &Request::Join { group: group_name(), pid: self.pid, flags });
     }
 
     fn session(&self) -> u64 {
         self.epoch << 20 | self.sessions
     }
 
-    /// Says up to a few things at once, so that messages of several nodes cross;
-    /// or leaves; or joins again.
-    pub(super) fn speak(&mut self, lines: &mut Lines, rng: &mut Rng, work: &Work) {
+    /// Rejoins, leaves, or sends a burst of messages, so that those of several nodes interleave.
+    pub(super) fn generate_traffic(
+        &mut self,
+        connections: &mut Connections,
+        rng: &mut Rng,
+        work: &Work,
+    ) {
         if self.state == State::Connected {
-            return self.join(lines);
+            return self.join(connections);
         }
         let Some(ring) = self.ring.filter(|_| self.state == State::Joined) else { return };
-        if !lines.is_free(Service::CPG) {
+        if !connections.is_writable(Service::CPG) {
             return;
         }
         if rng.chance(work.leaves) {
             self.state = State::Leaving;
-            let body = Layout::response(168).count(24, NAME.len()).raw(32, NAME);
-            return lines.request(Service::CPG, LEAVE, body.u32(160, self.pid).finish());
+            return send(connections, &Request::Leave { group: group_name(), pid: self.pid });
         }
         for _ in 0..rng.range(1, 4) {
-            let on_the_way = |stream| {
+            let in_flight = |stream| {
                 let count = |of: &BTreeMap<Stream, u64>| of.get(&stream).copied().unwrap_or(0);
                 count(&self.sent) - count(&self.delivered)
             };
-            if on_the_way(Stream::Whole) >= ON_THE_WAY || !lines.is_free(Service::CPG) {
+            if in_flight(Stream::Whole) >= MAX_IN_FLIGHT || !connections.is_writable(Service::CPG) {
                 return;
             }
-            if rng.chance(work.parts) && self.sending.is_none() {
-                self.send_in_parts(lines, ring, length(rng, 400_000, 2_500_000));
+            if rng.chance(work.parts) && self.outgoing.is_none() {
+                self.send_fragmented(connections, ring, length(rng, 400_000, 2_500_000));
                 continue;
             }
             let len = if rng.chance(work.bulk) {
-                let most = rng.pick(&[6_000, 6_000, 60_000, 1_000_000]).copied();
-                length(rng, 1_500, most.unwrap_or(6_000))
+                let max = rng.pick(&[6_000, 6_000, 60_000, 1_000_000]).copied();
+                length(rng, 1_500, max.unwrap_or(6_000))
             } else {
                 length(rng, 0, 1_300)
             };
             let bytes = self.message(Stream::Whole, ring, len).encode();
-            let layout = Layout::response(48).count(40, bytes.len()).then(&bytes);
-            lines.request(Service::CPG, MCAST, layout.finish());
+            send(connections, &Request::Mcast { ordering: ORDERING, payload: &bytes });
         }
     }
 
@@ -187,203 +175,223 @@ impl Group {
         Message { stream, epoch: self.session(), number, ring, len: len.max(HEADER) }
     }
 
-    fn send_in_parts(&mut self, lines: &mut Lines, ring: RingId, len: usize) {
-        let bytes = self.message(Stream::Parts, ring, len).encode();
-        self.sending = Some(Sending { bytes, sent: 0, waits: false });
-        self.send_part(lines);
+    fn send_fragmented(&mut self, connections: &mut Connections, ring: RingId, len: usize) {
+        let bytes = self.message(Stream::Fragmented, ring, len).encode();
+        self.outgoing = Some(Outgoing { bytes, sent: 0, is_pending: false });
+        self.send_fragment(connections);
     }
 
-    fn send_part(&mut self, lines: &mut Lines) {
-        let Some(sending) = &mut self.sending else { return };
-        let end = sending.bytes.len().min(sending.sent + PART);
-        let part = &sending.bytes[sending.sent..end];
-        let kind = match (sending.sent, end == sending.bytes.len()) {
-            (0, _) => FIRST,
-            (_, false) => CONTINUED,
-            (_, true) => LAST,
-        };
-        sending.waits = true;
-        let layout = Layout::response(64).count(40, sending.bytes.len()).count(48, part.len());
-        lines.request(Service::CPG, PARTIAL_MCAST, layout.u32(56, kind).then(part).finish());
+    fn send_fragment(&mut self, connections: &mut Connections) {
+        let Some(outgoing) = &mut self.outgoing else { return };
+        outgoing.is_pending = true;
+        let (fragment, payload) = Fragment::of(&outgoing.bytes, outgoing.sent, FRAGMENT_LEN);
+        send(connections, &Request::PartialMcast { ordering: ORDERING, fragment, payload });
     }
 
-    /// How a part fared; true: it is to be tried again later.
-    fn part_answered(&mut self, lines: &mut Lines, error: i32) -> bool {
-        let Some(sending) = &mut self.sending else { return false };
-        sending.waits = false;
+    /// Handles the reply to a fragment. Returns whether to retry later.
+    fn on_fragment_reply(&mut self, connections: &mut Connections, error: i32) -> bool {
+        let Some(outgoing) = &mut self.outgoing else { return false };
+        outgoing.is_pending = false;
         match error {
             error if error == Status::Ok.code() => {
-                sending.sent = sending.bytes.len().min(sending.sent + PART);
-                if sending.sent == sending.bytes.len() {
-                    self.sending = None;
+                outgoing.sent = outgoing.bytes.len().min(outgoing.sent + FRAGMENT_LEN);
+                if outgoing.sent == outgoing.bytes.len() {
+                    self.outgoing = None;
                 } else {
-                    self.send_part(lines);
+                    self.send_fragment(connections);
                 }
                 false
             }
             error if error == Status::Interrupt.code() => {
-                sending.sent = 0;
+                outgoing.sent = 0;
                 true
             }
             error if error == Status::TryAgain.code() => true,
-            // It has left meanwhile.
+            // The client has left the group meanwhile.
             error if error == Status::NotExist.code() && self.state != State::Joined => false,
             other => panic!("answers: a part of a message is refused with {other}"),
         }
     }
 
-    /// Tries again what was not possible before.
-    pub(super) fn again(&mut self, lines: &mut Lines) {
+    /// Retries a join or a fragment that was rejected.
+    pub(super) fn retry(&mut self, connections: &mut Connections) {
         match self.state {
-            State::Connected => self.join(lines),
-            State::Joined if self.sending.as_ref().is_some_and(|s| !s.waits) => {
-                self.send_part(lines);
+            State::Connected => self.join(connections),
+            State::Joined if self.outgoing.as_ref().is_some_and(|s| !s.is_pending) => {
+                self.send_fragment(connections);
             }
             _ => {}
         }
     }
 
-    /// Takes an answer or an event; true: something is to be tried again later.
-    pub(super) fn frame(&mut self, lines: &mut Lines, frame: &Frame) -> bool {
-        let body = Body(&frame.body);
+    /// Handles a reply or an event. Returns whether to retry later.
+    pub(super) fn frame(&mut self, connections: &mut Connections, frame: &Frame) -> bool {
+        let body = &frame.body;
         match (frame.channel, frame.id) {
-            (Channel::Response, PARTIAL_ANSWER) => return self.part_answered(lines, frame.error),
-            (Channel::Response, _) => return self.answered(frame.id, frame.error),
-            (Channel::Event, CONFCHG) => self.changed(lines, body),
-            (Channel::Event, TOTEM_CONFCHG) => self.told_of_ring(lines, body),
-            (Channel::Event, DELIVER) => {
-                let from = (Node(body.u32(168)), body.u32(176));
-                self.delivered(lines, from, body.tail(184), self.ring);
+            (Channel::Response, id) if id == Ack::PartialMcast.code() => {
+                return self.on_fragment_reply(connections, frame.error);
             }
-            (Channel::Event, PARTIAL_DELIVER) => self.part(lines, body),
+            (Channel::Response, id) => return self.on_reply(id, frame.error),
+            (Channel::Event, ConfigChange::ID) => {
+                self.on_config_change(connections, &well_formed(ConfigChange::decode(body)));
+            }
+            (Channel::Event, RingChange::ID) => {
+                self.on_ring_change(connections, &well_formed(RingChange::decode(body)));
+            }
+            (Channel::Event, Delivery::ID) => {
+                let Delivery { node, pid, payload, .. } = well_formed(Delivery::decode(body));
+                self.on_message(connections, (node, pid), payload, self.ring);
+            }
+            (Channel::Event, Delivery::FRAGMENT_ID) => {
+                self.on_fragment(connections, &well_formed(Delivery::decode_fragment(body)));
+            }
             _ => {}
         }
         false
     }
 
-    /// Refusals carry no id of their own.
-    fn answered(&mut self, id: i32, error: i32) -> bool {
+    /// A flow-control rejection has ID 0, so the state determines which request it refers to.
+    fn on_reply(&mut self, id: i32, error: i32) -> bool {
         let is_ok = error == Status::Ok.code();
-        let later = [Status::TryAgain, Status::Exist, Status::Busy].map(Status::code);
+        let transient = [Status::TryAgain, Status::Exist, Status::Busy].map(Status::code);
         match self.state {
-            State::Joining if id == JOIN_ANSWER && is_ok => false,
-            State::Joining if later.contains(&error) => {
+            State::Joining if id == Ack::Join.code() && is_ok => false,
+            State::Joining if transient.contains(&error) => {
                 self.state = State::Connected;
                 true
             }
-            State::Leaving if id == LEAVE_ANSWER && is_ok => false,
-            State::Leaving if later.contains(&error) => {
+            State::Leaving if id == Ack::Leave.code() && is_ok => false,
+            State::Leaving if transient.contains(&error) => {
                 self.state = State::Joined;
                 false
             }
             _ if error == Status::TryAgain.code() => {
-                self.sending.iter_mut().for_each(|sending| sending.waits = false);
-                self.sending.is_some()
+                self.outgoing.iter_mut().for_each(|outgoing| outgoing.is_pending = false);
+                self.outgoing.is_some()
             }
             state => panic!("answers: {error} to request {id} while {state:?}"),
         }
     }
 
-    fn changed(&mut self, lines: &mut Lines, body: Body<'_>) {
-        let count = |at| body.count(at);
-        let (members, joined, left) = (count(160), count(168), count(176));
-        let process = |i: usize| (Node(body.u32(184 + 24 * i)), body.u32(192 + 24 * i));
-        let now: BTreeSet<_> = (0..members).map(process).collect();
-        let gone: BTreeSet<_> = (members..members + left).map(process).collect();
-        let came: BTreeSet<_> = (members + left..members + left + joined).map(process).collect();
+    fn on_config_change(&mut self, connections: &mut Connections, change: &ConfigChange) {
+        let processes =
+            |list: &Vec<Member>| BTreeSet::from_iter(list.iter().map(|it| (it.node, it.pid)));
+        let [members, left, joined] =
+            [&change.members, &change.left, &change.joined].map(processes);
         let own = (self.me, self.pid);
-        if came.contains(&own) && self.state == State::Joining {
+        if joined.contains(&own) && self.state == State::Joining {
             self.state = State::Joined;
-            // A connection is told once of the ring that it joins in.
-            self.begin(lines);
+            // The initial ring is reported only once per connection, so a rejoin reuses the last
+            // one.
+            self.start_observing(connections);
         } else if self.state != State::Joined && self.state != State::Leaving {
             return;
         } else {
-            let expected: BTreeSet<_> = &(&self.members - &gone) | &came;
-            assert_eq!(now, expected, "groups: members are not those before and what changed");
+            let expected: BTreeSet<_> = &(&self.members - &left) | &joined;
+            assert_eq!(members, expected, "groups: members are not those before and what changed");
         }
-        assert!(now.is_disjoint(&gone), "groups: {gone:?} have left and are there");
-        self.members = now;
-        // What they had begun to say, they do not end.
-        self.arriving.retain(|from, _| !gone.contains(from));
-        if gone.contains(&own) {
+        assert!(members.is_disjoint(&left), "groups: {left:?} have left and are there");
+        self.members = members;
+        // Processes that have left will not complete their fragmented messages.
+        self.incoming.retain(|from, _| !left.contains(from));
+        if left.contains(&own) {
             self.state = State::Connected;
-            self.forget();
+            self.end_session();
         } else {
             assert!(self.members.contains(&own), "groups: this member is missing");
         }
     }
 
-    /// From here on it knows in which ring it is delivered what it is.
-    fn begin(&mut self, lines: &mut Lines) {
-        self.ring = self.told;
+    /// Starts observing deliveries, if the ring is known.
+    fn start_observing(&mut self, connections: &mut Connections) {
+        self.ring = self.reported_ring;
         if let Some(ring) = self.ring {
-            lines.observe(Event::Watch { ring, first: true });
+            connections.observe(Event::Watch { ring, first: true });
         }
     }
 
-    fn told_of_ring(&mut self, lines: &mut Lines, body: Body<'_>) {
-        let ring = body.ring(24);
-        let same_or_later = self.told.is_none_or(|told| told == ring || ring.seq > told.seq);
-        assert!(same_or_later, "views: a client is told of ring {ring} after {:?}", self.told);
-        self.told = Some(ring);
+    fn on_ring_change(&mut self, connections: &mut Connections, change: &RingChange) {
+        let ring = change.ring;
+        let same_or_later = self
+            .reported_ring
+            .is_none_or(|reported_ring| reported_ring == ring || ring.seq > reported_ring.seq);
+        assert!(
+            same_or_later,
+            "views: a client is told of ring {ring} after {:?}",
+            self.reported_ring
+        );
+        self.reported_ring = Some(ring);
         if !matches!(self.state, State::Joined | State::Leaving) {
             return;
         }
         if self.ring.is_none() {
-            return self.begin(lines);
+            return self.start_observing(connections);
         }
         if self.ring.replace(ring) != Some(ring) {
-            let here: BTreeSet<Node> = body.nodes(44, body.count(40)).collect();
-            let strangers = self.members.iter().find(|(node, _)| !here.contains(node));
-            assert_eq!(strangers, None, "groups: a member's node is not in ring {ring}");
+            let outsider = self.members.iter().find(|(node, _)| !change.members.contains(node));
+            assert_eq!(outsider, None, "groups: a member's node is not in ring {ring}");
         }
-        lines.observe(Event::Watch { ring, first: false });
+        connections.observe(Event::Watch { ring, first: false });
     }
 
-    fn part(&mut self, lines: &mut Lines, body: Body<'_>) {
-        let from = (Node(body.u32(176)), body.u32(184));
-        let kind = body.u32(192);
-        if kind == FIRST {
-            self.arriving.insert(from, Arriving { bytes: Vec::new(), ring: self.ring });
+    fn on_fragment(&mut self, connections: &mut Connections, delivery: &Delivery<'_>) {
+        let from = (delivery.node, delivery.pid);
+        let kind = delivery.fragment.map(|fragment| fragment.kind);
+        if kind == Some(FragmentKind::FIRST) {
+            self.incoming.insert(from, Incoming { bytes: Vec::new(), ring: self.ring });
         }
-        // Who was not there at the beginning is not told the rest, as by libcpg.
-        let Some(arriving) = self.arriving.get_mut(&from) else { return };
-        arriving.bytes.extend_from_slice(body.tail(200));
-        if kind == LAST
-            && let Some(whole) = self.arriving.remove(&from)
+        // Like libcpg, ignore the rest of a message whose first fragment preceded the join.
+        let Some(incoming) = self.incoming.get_mut(&from) else { return };
+        incoming.bytes.extend_from_slice(delivery.payload);
+        if kind == Some(FragmentKind::LAST)
+            && let Some(whole) = self.incoming.remove(&from)
         {
-            self.delivered(lines, from, &whole.bytes, whole.ring);
+            self.on_message(connections, from, &whole.bytes, whole.ring);
         }
     }
 
-    /// A message of which the first byte came in the ring `begun`.
+    /// Checks and observes a message whose first fragment was delivered in the ring `first_ring`.
     ///
-    /// What was meant for an earlier ring may have begun in it, and then it does
-    /// not reach those who were not there: it is no matter of the order of all.
-    fn delivered(
+    /// A message that was sent for an earlier ring may have started there, and then does not reach
+    /// the new members. It is therefore excluded from the check of total order.
+    fn on_message(
         &mut self,
-        lines: &mut Lines,
+        connections: &mut Connections,
         (sender, pid): (Node, u32),
         bytes: &[u8],
-        begun: Option<RingId>,
+        first_ring: Option<RingId>,
     ) {
         let message = Message::decode(bytes);
         let Message { stream, epoch, number, .. } = message;
         if (sender, pid, epoch) == (self.me, self.pid, self.session()) {
             let last = self.delivered.entry(stream).or_default();
-            let wanted = *last + 1;
-            assert_eq!(number, wanted, "self-delivery: an own message is missing or repeated");
+            let expected = *last + 1;
+            assert_eq!(number, expected, "self-delivery: an own message is missing or repeated");
             *last = number;
         }
-        let Some(ring) = self.ring.filter(|ring| message.ring == *ring && begun == Some(*ring))
+        let Some(ring) =
+            self.ring.filter(|ring| message.ring == *ring && first_ring == Some(*ring))
         else {
             return;
         };
-        lines.observe(Event::Deliver { ring, group: stream.name().into(), sender, number, epoch });
+        connections.observe(Event::Deliver {
+            ring,
+            group: stream.name().into(),
+            sender,
+            number,
+            epoch,
+        });
     }
 }
 
-fn length(rng: &mut Rng, least: u64, most: u64) -> usize {
-    usize::try_from(rng.range(least, most)).expect("a few MiB")
+fn group_name() -> GroupName {
+    GroupName::new(NAME).expect("a short name")
+}
+
+fn send(connections: &mut Connections, request: &Request<'_>) {
+    connections.send(Service::CPG, request.encode());
+}
+
+fn length(rng: &mut Rng, min: u64, max: u64) -> usize {
+    usize::try_from(rng.range(min, max)).expect("a few MiB")
 }

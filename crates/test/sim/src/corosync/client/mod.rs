@@ -1,10 +1,9 @@
-//! A client of the membership daemon that keeps it busy: it joins a group and
-//! sends to it, leaves and comes back, tracks quorum and votes, reads the map,
-//! asks for status; and does what the plan orders.
+//! A simulated Corosync client that generates load. It joins a group, multicasts, leaves and
+//! rejoins. It also tracks quorum, uses cmap, queries status, and executes the campaign's commands.
 //!
-//! It is an oracle, too, for what only a client can see: whatever it finds wrong
-//! it panics with, the name of the rule first. What it is delivered it observes,
-//! for the checkers.
+//! It is also a test oracle for what only a client can see. On a violation it panics, with the
+//! rule's name at the start of the message. It reports its deliveries as observations for the
+//! checkers.
 
 mod group;
 mod message;
@@ -14,83 +13,89 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use corosync_proto::Service;
-use sansio::edge::{self, Channel, Conn, Frame, Input, Output};
-use sansio::observe::{Node, RingId};
+use corosync_proto::cfg::ShutdownMode;
+use sansio::edge::{self, Conn, Frame, Input, Output};
+use sansio::observe::Node;
+use sansio::wire::Malformed;
 use sansio::{
     Core, Elided, Inspect, Mono, NoJob, Now, Outbox, Record, RecordError, Recorded, Rng, Secrets,
     TimerId, TimerTable,
 };
 
 use group::Group;
-use queries::Readers;
+use queries::Queries;
 
 use super::shape::Work;
 
 sansio::timers! {
-    /// The client's timers.
     enum Timer {
-        /// Connect again to what there is no connection to.
+        /// Reconnect to the services that have no connection.
         Reconnect => "client-reconnect",
-        /// Say something, or leave, or join.
-        Speak => "client-speak",
-        /// Ask something.
-        Ask => "client-ask",
-        /// What was not possible before may be now.
-        Again => "client-again",
+        /// Multicast, leave or rejoin.
+        Traffic => "client-speak",
+        /// Send a random query.
+        Query => "client-ask",
+        /// Retry a join or a fragment that was rejected.
+        Retry => "client-again",
     }
 }
 
-const RECONNECT: Duration = Duration::from_millis(200);
-const AGAIN: Duration = Duration::from_millis(100);
+const RECONNECT_DELAY: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 const OUTBOX: usize = 64;
 
-/// What is connected to: every service of the daemon.
+/// The client connects to every service.
 const SERVICES: [Service; 5] =
     [Service::CPG, Service::QUORUM, Service::VOTEQUORUM, Service::CMAP, Service::CFG];
 
-/// A connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Line {
+struct Connection {
     conn: Conn,
     connected: bool,
     blocked: bool,
 }
 
-/// The lines to the services, and what goes out by them.
+/// The connections to the services, and the client's outputs.
 #[derive(Debug)]
-struct Lines {
+struct Connections {
     last_conn: u64,
-    lines: BTreeMap<Service, Line>,
+    by_service: BTreeMap<Service, Connection>,
     out: Outbox<Output<NoJob>>,
 }
 
-impl Lines {
+impl Connections {
     fn connect_all(&mut self) {
         for service in SERVICES {
-            if self.lines.contains_key(&service) {
+            if self.by_service.contains_key(&service) {
                 continue;
             }
             self.last_conn += 1;
             let conn = Conn(self.last_conn);
-            self.lines.insert(service, Line { conn, connected: false, blocked: false });
+            self.by_service.insert(service, Connection { conn, connected: false, blocked: false });
             let service = service.ipc_name().expect("a service with a name").to_owned();
             self.out.push(Output::Connect { conn, service });
         }
     }
 
-    fn of(&self, conn: Conn) -> Option<Service> {
-        self.lines.iter().find(|(_, line)| line.conn == conn).map(|(service, _)| *service)
+    fn service_of(&self, conn: Conn) -> Option<Service> {
+        self.by_service
+            .iter()
+            .find(|(_, connection)| connection.conn == conn)
+            .map(|(service, _)| *service)
     }
 
     /// Whether a request can be sent now.
-    fn is_free(&self, service: Service) -> bool {
-        self.lines.get(&service).is_some_and(|line| line.connected && !line.blocked)
+    fn is_writable(&self, service: Service) -> bool {
+        self.by_service
+            .get(&service)
+            .is_some_and(|connection| connection.connected && !connection.blocked)
     }
 
-    fn request(&mut self, service: Service, id: i32, body: Vec<u8>) {
-        if let Some(line) = self.lines.get(&service).filter(|line| line.connected) {
-            let frame = Frame { channel: Channel::Request, id, error: 0, body };
-            self.out.push(Output::Frame { conn: line.conn, frame });
+    fn send(&mut self, service: Service, frame: Frame) {
+        if let Some(connection) =
+            self.by_service.get(&service).filter(|connection| connection.connected)
+        {
+            self.out.push(Output::Frame { conn: connection.conn, frame });
         }
     }
 
@@ -99,61 +104,52 @@ impl Lines {
     }
 }
 
-/// What follows the header of an answer or event, by the offsets that the C
-/// structure has.
+/// Unwraps a decoded reply or event.
 ///
 /// # Panics
-/// Its methods do, when the daemon sent less than the structure.
+/// If the daemon has sent a malformed one.
+fn well_formed<T>(decoded: Result<T, Malformed>) -> T {
+    decoded.unwrap_or_else(|error| panic!("answers: {error}"))
+}
+
+/// A command from the campaign's plan. The world passes it to the client as text.
 #[derive(Clone, Copy, Debug)]
-struct Body<'a>(&'a [u8]);
+enum Command {
+    Multicast,
+    SetExpectedVotes(u32),
+    Reload,
+    Shutdown(ShutdownMode),
+}
 
-/// Length of the header.
-const HEADER: usize = 24;
-
-impl<'a> Body<'a> {
-    fn u32(self, at: usize) -> u32 {
-        let bytes = &self.0[at - HEADER..at - HEADER + 4];
-        u32::from_le_bytes(bytes.try_into().expect("four bytes"))
-    }
-
-    fn u64(self, at: usize) -> u64 {
-        u64::from(self.u32(at)) | u64::from(self.u32(at + 4)) << 32
-    }
-
-    fn count(self, at: usize) -> usize {
-        usize::try_from(self.u32(at)).expect("32 bits fit")
-    }
-
-    fn ring(self, at: usize) -> RingId {
-        RingId { rep: Node(self.u32(at)), seq: self.u64(at + 8) }
-    }
-
-    fn nodes(self, at: usize, count: usize) -> impl Iterator<Item = Node> {
-        (0..count).map(move |i| Node(self.u32(at + 4 * i)))
-    }
-
-    fn tail(self, at: usize) -> &'a [u8] {
-        &self.0[at - HEADER..]
+impl Command {
+    fn parse(text: &str) -> Option<Self> {
+        let mut words = text.split(' ');
+        Some(match (words.next()?, words.next().and_then(|word| word.parse().ok())) {
+            ("speak", _) => Self::Multicast,
+            ("expected", Some(votes)) => Self::SetExpectedVotes(votes),
+            ("reload", _) => Self::Reload,
+            ("shutdown", Some(mode)) => Self::Shutdown(ShutdownMode(mode)),
+            _ => return None,
+        })
     }
 }
 
-/// What a client is told at its start.
+/// The client's startup parameters.
 #[derive(Clone, Debug)]
 pub(super) struct Setup {
     pub(super) node: Node,
-    /// A number that no other life of a client on this node has.
+    /// Distinguishes this run of the client from its other runs on the same node.
     pub(super) epoch: u64,
     pub(super) work: Work,
 }
 
-/// The client.
 #[derive(Debug)]
 pub(super) struct Client {
     work: Work,
     rng: Rng,
-    lines: Lines,
+    connections: Connections,
     group: Group,
-    readers: Readers,
+    queries: Queries,
     timers: TimerTable<Timer>,
     last_timer: Option<Timer>,
 }
@@ -164,78 +160,80 @@ impl Client {
         let out = Outbox::with_bound(OUTBOX);
         let mut client = Self {
             rng: Rng::new(u64::from(node.0) << 32 | epoch),
-            lines: Lines { last_conn: 0, lines: BTreeMap::new(), out },
+            connections: Connections { last_conn: 0, by_service: BTreeMap::new(), out },
             group: Group::new(node, epoch),
-            readers: Readers::new(node),
+            queries: Queries::new(node),
             timers: TimerTable::new(),
             last_timer: None,
             work,
         };
-        client.lines.out.push(Output::Ready);
-        client.lines.connect_all();
-        client.arm_speak(now.mono);
-        client.arm_ask(now.mono);
+        client.connections.out.push(Output::Ready);
+        client.connections.connect_all();
+        client.arm_traffic(now.mono);
+        client.arm_query(now.mono);
         client
     }
 
-    fn arm_speak(&mut self, now: Mono) {
+    fn arm_traffic(&mut self, now: Mono) {
         let ms = self.rng.range(1, self.work.mean_ms * 2);
-        self.timers.arm(Timer::Speak, now + Duration::from_millis(ms));
+        self.timers.arm(Timer::Traffic, now + Duration::from_millis(ms));
     }
 
-    fn arm_ask(&mut self, now: Mono) {
+    fn arm_query(&mut self, now: Mono) {
         let ms = self.rng.range(200, 3_000);
-        self.timers.arm(Timer::Ask, now + Duration::from_millis(ms));
+        self.timers.arm(Timer::Query, now + Duration::from_millis(ms));
     }
 
     fn connected(&mut self, conn: Conn) {
-        let Some(service) = self.lines.of(conn) else { return };
-        if let Some(line) = self.lines.lines.get_mut(&service) {
-            line.connected = true;
+        let Some(service) = self.connections.service_of(conn) else { return };
+        if let Some(connection) = self.connections.by_service.get_mut(&service) {
+            connection.connected = true;
         }
         match service {
-            Service::CPG => self.group.connected(&mut self.lines),
-            other => self.readers.connected(other, &mut self.lines),
+            Service::CPG => self.group.connected(&mut self.connections),
+            other => self.queries.connected(other, &mut self.connections),
         }
     }
 
     fn closed(&mut self, now: Mono, conn: Conn) {
-        let Some(service) = self.lines.of(conn) else { return };
-        self.lines.lines.remove(&service);
+        let Some(service) = self.connections.service_of(conn) else { return };
+        self.connections.by_service.remove(&service);
         match service {
             Service::CPG => self.group.closed(),
-            other => self.readers.closed(other),
+            other => self.queries.closed(other),
         }
-        self.timers.arm_if_idle(Timer::Reconnect, now + RECONNECT);
+        self.timers.arm_if_idle(Timer::Reconnect, now + RECONNECT_DELAY);
     }
 
     fn frame(&mut self, now: Mono, conn: Conn, frame: &Frame) {
-        let Some(service) = self.lines.of(conn) else { return };
+        let Some(service) = self.connections.service_of(conn) else { return };
         if service != Service::CPG {
-            return self.readers.frame(service, frame, &mut self.lines);
+            return self.queries.frame(service, frame, &mut self.connections);
         }
-        let is_to_be_repeated = self.group.frame(&mut self.lines, frame);
-        if is_to_be_repeated {
-            self.timers.arm_if_idle(Timer::Again, now + AGAIN);
+        let needs_retry = self.group.frame(&mut self.connections, frame);
+        if needs_retry {
+            self.timers.arm_if_idle(Timer::Retry, now + RETRY_DELAY);
         }
     }
 
     fn set_blocked(&mut self, conn: Conn, blocked: bool) {
-        if let Some(line) = self.lines.of(conn).and_then(|s| self.lines.lines.get_mut(&s)) {
-            line.blocked = blocked;
+        if let Some(connection) =
+            self.connections.service_of(conn).and_then(|s| self.connections.by_service.get_mut(&s))
+        {
+            connection.blocked = blocked;
         }
     }
 
-    /// What the plan wants done, in words.
-    fn ordered(&mut self, order: &str) {
-        let mut words = order.split(' ');
-        let (word, number) = (words.next(), words.next().and_then(|n| n.parse().ok()));
-        match (word, number) {
-            (Some("speak"), _) => self.group.speak(&mut self.lines, &mut self.rng, &Work::quiet()),
-            (Some("expected"), Some(votes)) => self.readers.expect_votes(votes, &mut self.lines),
-            (Some("reload"), _) => self.readers.reload(&mut self.lines),
-            (Some("shutdown"), Some(flags)) => self.readers.shut_down(flags, &mut self.lines),
-            _ => unreachable!("plans give orders that are known: {order}"),
+    /// Executes a command from the campaign's plan.
+    fn execute(&mut self, command: Command) {
+        let connections = &mut self.connections;
+        match command {
+            Command::Multicast => {
+                self.group.generate_traffic(connections, &mut self.rng, &Work::quiet());
+            }
+            Command::SetExpectedVotes(votes) => self.queries.set_expected_votes(votes, connections),
+            Command::Reload => self.queries.reload(connections),
+            Command::Shutdown(mode) => self.queries.shut_down(mode, connections),
         }
     }
 }
@@ -251,11 +249,14 @@ impl Core for Client {
             Input::Frame { conn, frame } => self.frame(now.mono, conn, &frame),
             Input::Blocked(conn) => self.set_blocked(conn, true),
             Input::Writable(conn) => self.set_blocked(conn, false),
-            Input::ConfigRead(Ok(order)) => {
-                let order = String::from_utf8(order).expect("orders are texts");
-                self.ordered(&order);
+            Input::ConfigRead(Ok(text)) => {
+                let text = String::from_utf8(text).expect("orders are texts");
+                let Some(command) = Command::parse(&text) else {
+                    unreachable!("plans give orders that are known: {text}")
+                };
+                self.execute(command);
             }
-            Input::Stop => self.lines.out.push(Output::Exit { code: 0 }),
+            Input::Stop => self.connections.out.push(Output::Exit { code: 0 }),
             _ => {}
         }
     }
@@ -264,22 +265,22 @@ impl Core for Client {
         let timer = self.timers.pop_due(now.mono);
         self.last_timer = timer;
         match timer {
-            Some(Timer::Reconnect) => self.lines.connect_all(),
-            Some(Timer::Speak) => {
-                self.arm_speak(now.mono);
-                self.group.speak(&mut self.lines, &mut self.rng, &self.work);
+            Some(Timer::Reconnect) => self.connections.connect_all(),
+            Some(Timer::Traffic) => {
+                self.arm_traffic(now.mono);
+                self.group.generate_traffic(&mut self.connections, &mut self.rng, &self.work);
             }
-            Some(Timer::Ask) => {
-                self.arm_ask(now.mono);
-                self.readers.ask(&mut self.lines, &mut self.rng);
+            Some(Timer::Query) => {
+                self.arm_query(now.mono);
+                self.queries.send_random(&mut self.connections, &mut self.rng);
             }
-            Some(Timer::Again) => self.group.again(&mut self.lines),
+            Some(Timer::Retry) => self.group.retry(&mut self.connections),
             None => {}
         }
     }
 
     fn poll_output(&mut self) -> Option<Self::Output> {
-        self.lines.out.pop()
+        self.connections.out.pop()
     }
 
     fn poll_timeout(&self) -> Option<Mono> {

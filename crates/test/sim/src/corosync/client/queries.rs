@@ -1,74 +1,51 @@
-//! The client's other conversations: quorum and votes, the map, status.
+//! The simulated client's use of quorum, votequorum, cmap and cfg, and its checks of their replies.
 
-use corosync_proto::{Layout, Service, Status};
+use corosync_proto::cfg::{self, LocalNodeReply, NodeStatusReply, ShutdownMode, TestShutdown};
+use corosync_proto::cmap::{self, GetReply, Value};
+use corosync_proto::quorum::{self, MODEL_V1, NotificationV1, TrackFlags};
+use corosync_proto::votequorum::{self, InfoFlags, NodeInfo};
+use corosync_proto::{Service, Status};
 use sansio::Rng;
 use sansio::edge::{Channel, Frame};
 use sansio::observe::Node;
-use sansio::wire::Writer;
 
-use super::{Body, Lines};
-use crate::corosync::CFG_RELOAD;
+use super::{Connections, well_formed};
 
-const TRACK_CHANGES: u32 = 2;
-
-const QUORUM_TRACKSTART: i32 = 1;
-const QUORUM_MODEL: i32 = 4;
-const QUORUM_VIEW: i32 = 6;
-
-const VOTES_INFO: i32 = 0;
-const VOTES_EXPECT: i32 = 1;
-const VOTES_TRACKSTART: i32 = 3;
-const VOTES_INFO_ANSWER: i32 = 1;
-const TWO_NODE: u32 = 1;
-
-const MAP_SET: i32 = 0;
-const MAP_GET: i32 = 2;
-const MAP_U32: u8 = 6;
-
-const CFG_RING_STATUS: i32 = 0;
-const CFG_TRY_SHUTDOWN: i32 = 3;
-const CFG_REPLY: i32 = 4;
-const CFG_LOCAL: i32 = 6;
-const CFG_NODE_STATUS: i32 = 9;
-const CFG_TRACK: i32 = 10;
-const CFG_LOCAL_ANSWER: i32 = 12;
-const CFG_TEST_SHUTDOWN: i32 = 10;
-
-/// What it knows of the other services.
 #[derive(Debug)]
-pub(super) struct Readers {
+pub(super) struct Queries {
     me: Node,
-    /// The ring of the last verdict that it was told.
+    /// The ring sequence number in the last quorum notification.
     last_seq: u64,
-    /// A value that it set in the map, and one that it is setting.
-    set: Option<u32>,
-    /// The key that it asked for last.
-    asked: Option<Asked>,
+    /// The value that the client last set for its own key.
+    own_value: Option<u32>,
+    /// The key of the pending get request.
+    pending_get: Option<Key>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Asked {
-    ThisNode,
+enum Key {
+    ThisNodeId,
     Own,
 }
 
-impl Readers {
+impl Queries {
     pub(super) fn new(me: Node) -> Self {
-        Self { me, last_seq: 0, set: None, asked: None }
+        Self { me, last_seq: 0, own_value: None, pending_get: None }
     }
 
-    pub(super) fn connected(&mut self, service: Service, lines: &mut Lines) {
+    pub(super) fn connected(&mut self, service: Service, connections: &mut Connections) {
+        let flags = TrackFlags::CHANGES;
         match service {
             Service::QUORUM => {
-                lines.request(service, QUORUM_MODEL, Layout::response(32).u32(24, 1).finish());
-                let body = Layout::response(32).u32(24, TRACK_CHANGES).finish();
-                lines.request(service, QUORUM_TRACKSTART, body);
+                let select_model = quorum::Request::ModelGetType { model: MODEL_V1 };
+                connections.send(service, select_model.encode());
+                connections.send(service, quorum::Request::TrackStart(flags).encode());
             }
             Service::VOTEQUORUM => {
-                let body = Layout::response(40).u64(24, 7).u32(32, TRACK_CHANGES);
-                lines.request(service, VOTES_TRACKSTART, body.finish());
+                let request = votequorum::Request::TrackStart { context: 7, flags };
+                connections.send(service, request.encode());
             }
-            Service::CFG => lines.request(service, CFG_TRACK, Layout::response(32).finish()),
+            Service::CFG => connections.send(service, cfg::Request::TrackStart.encode()),
             _ => {}
         }
     }
@@ -76,126 +53,119 @@ impl Readers {
     pub(super) fn closed(&mut self, service: Service) {
         match service {
             Service::QUORUM => self.last_seq = 0,
-            Service::CMAP => (self.set, self.asked) = (None, None),
+            Service::CMAP => (self.own_value, self.pending_get) = (None, None),
             _ => {}
         }
     }
 
-    /// Asks something of somebody.
-    pub(super) fn ask(&mut self, lines: &mut Lines, rng: &mut Rng) {
+    /// Sends a random request to a random service.
+    pub(super) fn send_random(&mut self, connections: &mut Connections, rng: &mut Rng) {
         let services = [Service::VOTEQUORUM, Service::VOTEQUORUM, Service::CMAP, Service::CFG];
         let service = rng.pick(&services).copied().unwrap_or(Service::CFG);
-        if !lines.is_free(service) {
+        if !connections.is_writable(service) {
             return;
         }
-        match service {
-            Service::VOTEQUORUM => {
-                lines.request(service, VOTES_INFO, Layout::response(32).finish());
-            }
-            Service::CMAP if self.asked.is_none() => self.ask_map(lines, rng),
+        let frame = match service {
+            Service::VOTEQUORUM => votequorum::Request::GetInfo { node: Node(0) }.encode(),
+            Service::CMAP if self.pending_get.is_none() => self.random_cmap_request(rng),
             Service::CFG => {
-                let id = [CFG_LOCAL, CFG_RING_STATUS, CFG_NODE_STATUS];
-                let id = rng.pick(&id).copied().unwrap_or(CFG_LOCAL);
-                let body = Layout::response(40).u32(24, self.me.0).u32(32, 1);
-                lines.request(service, id, body.finish());
+                use cfg::RequestId::{LocalNode, NodeStatus, RingStatus};
+                let id = rng.pick(&[LocalNode, RingStatus, NodeStatus]).copied();
+                // All three get the body of a status request, which the first two ignore.
+                let version = NodeStatusReply::VERSION;
+                let frame = cfg::Request::NodeStatus { node: self.me, version }.encode();
+                Frame { id: id.unwrap_or(LocalNode).code(), ..frame }
             }
-            _ => {}
-        }
+            _ => return,
+        };
+        connections.send(service, frame);
     }
 
-    fn ask_map(&mut self, lines: &mut Lines, rng: &mut Rng) {
-        let own = format!("sim.client{}", self.me.0);
+    fn random_cmap_request(&mut self, rng: &mut Rng) -> Frame {
+        let own_key = format!("sim.client{}", self.me.0);
+        let get = |key: &str| cmap::Request::Get { key: key.as_bytes(), capacity: 4 }.encode();
         match rng.below(3) {
             0 => {
                 let value = u32::try_from(rng.below(1 << 20)).unwrap_or(0);
-                self.set = Some(value);
-                let mut w = map_name(&own);
-                w.u64(4).u8(MAP_U32).raw(&[0; 7]).u32(value);
-                lines.request(Service::CMAP, MAP_SET, w.finish());
+                self.own_value = Some(value);
+                cmap::Request::set(own_key.as_bytes(), &Value::U32(value)).encode()
             }
-            1 if self.set.is_some() => {
-                self.asked = Some(Asked::Own);
-                let mut w = map_name(&own);
-                lines.request(Service::CMAP, MAP_GET, w.u64(4).finish());
+            1 if self.own_value.is_some() => {
+                self.pending_get = Some(Key::Own);
+                get(&own_key)
             }
             _ => {
-                self.asked = Some(Asked::ThisNode);
-                let mut w = map_name("runtime.votequorum.this_node_id");
-                lines.request(Service::CMAP, MAP_GET, w.u64(4).finish());
+                self.pending_get = Some(Key::ThisNodeId);
+                get("runtime.votequorum.this_node_id")
             }
         }
     }
 
     /// `corosync-quorumtool -e`.
-    pub(super) fn expect_votes(&mut self, votes: u32, lines: &mut Lines) {
-        let body = Layout::response(32).u32(24, votes).finish();
-        lines.request(Service::VOTEQUORUM, VOTES_EXPECT, body);
+    pub(super) fn set_expected_votes(&mut self, votes: u32, connections: &mut Connections) {
+        connections.send(Service::VOTEQUORUM, votequorum::Request::SetExpected { votes }.encode());
     }
 
     /// `corosync-cfgtool -R`.
-    pub(super) fn reload(&mut self, lines: &mut Lines) {
-        lines.request(Service::CFG, CFG_RELOAD, Layout::response(24).finish());
+    pub(super) fn reload(&mut self, connections: &mut Connections) {
+        connections.send(Service::CFG, cfg::Request::Reload.encode());
     }
 
-    /// `corosync-cfgtool -H`: flags 0 asks the others, 1 does not mind what they
-    /// say, 2 does not ask.
-    pub(super) fn shut_down(&mut self, flags: u32, lines: &mut Lines) {
-        let body = Layout::response(32).u32(24, flags).finish();
-        lines.request(Service::CFG, CFG_TRY_SHUTDOWN, body);
+    /// `corosync-cfgtool -H`.
+    pub(super) fn shut_down(&mut self, mode: ShutdownMode, connections: &mut Connections) {
+        connections.send(Service::CFG, cfg::Request::TryShutdown(mode).encode());
     }
 
-    pub(super) fn frame(&mut self, service: Service, frame: &Frame, lines: &mut Lines) {
-        let body = Body(&frame.body);
+    pub(super) fn frame(&mut self, service: Service, frame: &Frame, connections: &mut Connections) {
         let is_ok = frame.error == Status::Ok.code();
         match (service, frame.channel, frame.id) {
-            (Service::QUORUM, Channel::Event, QUORUM_VIEW) => self.view(body),
-            (Service::VOTEQUORUM, Channel::Response, VOTES_INFO_ANSWER) if is_ok => info(body),
-            (Service::CMAP, Channel::Response, MAP_GET) => self.got(frame),
-            (Service::CFG, Channel::Response, CFG_LOCAL_ANSWER) => {
-                assert_eq!(body.u32(24), self.me.0, "answers: cfg names another node");
+            (Service::QUORUM, Channel::Event, NotificationV1::ID) => {
+                self.check_notification(&well_formed(NotificationV1::decode(&frame.body)));
             }
-            (Service::CFG, Channel::Event, CFG_TEST_SHUTDOWN) => {
-                let yes = Layout::response(32).u32(24, 1).finish();
-                lines.request(Service::CFG, CFG_REPLY, yes);
+            (Service::VOTEQUORUM, Channel::Response, NodeInfo::ID) if is_ok => {
+                check_quorum(&well_formed(NodeInfo::decode(&frame.body)));
+            }
+            (Service::CMAP, Channel::Response, GetReply::ID) => self.check_value(frame),
+            (Service::CFG, Channel::Response, LocalNodeReply::ID) => {
+                let LocalNodeReply(node) = well_formed(LocalNodeReply::decode(&frame.body));
+                assert_eq!(node.0, self.me.0, "answers: cfg names another node");
+            }
+            (Service::CFG, Channel::Event, TestShutdown::ID) => {
+                connections.send(service, cfg::Request::ReplyToShutdown { agrees: true }.encode());
             }
             _ => {}
         }
     }
 
-    /// A verdict: on one connection its rings grow, and this node is a member.
-    fn view(&mut self, body: Body<'_>) {
-        let (ring, count) = (body.ring(32), body.count(48));
+    /// On one connection, ring sequence numbers never decrease, and the local node is a member.
+    fn check_notification(&mut self, NotificationV1 { ring, members, .. }: &NotificationV1) {
         assert!(ring.seq >= self.last_seq, "views: quorum tells ring {ring} late");
         self.last_seq = ring.seq;
-        let is_member = body.nodes(52, count).any(|node| node == self.me);
-        assert!(count == 0 || is_member, "views: {} is not in its own ring {ring}", self.me);
+        let is_member = members.contains(&self.me);
+        assert!(
+            members.is_empty() || is_member,
+            "views: {} is not in its own ring {ring}",
+            self.me
+        );
     }
 
-    fn got(&mut self, frame: &Frame) {
-        let Some(asked) = self.asked.take() else { return };
-        let wanted = match asked {
-            Asked::ThisNode => Some(self.me.0),
-            Asked::Own => self.set,
+    fn check_value(&mut self, frame: &Frame) {
+        let Some(key) = self.pending_get.take() else { return };
+        let expected = match key {
+            Key::ThisNodeId => Some(self.me.0),
+            Key::Own => self.own_value,
         };
         let is_ok = frame.error == Status::Ok.code();
-        let value = frame.body.get(16..20).and_then(|b| b.try_into().ok()).map(u32::from_le_bytes);
-        assert!(is_ok && value == wanted, "answers: the map has {value:?}, not {wanted:?}");
+        let value = GetReply::decode(&frame.body).and_then(|reply| reply.to_u32()).ok();
+        assert!(is_ok && value == expected, "answers: the map has {value:?}, not {expected:?}");
     }
 }
 
-/// What tools print of the votes: the quorum is more than half of what is there;
-/// with two_node one of two is enough.
-fn info(body: Body<'_>) {
-    let (total, quorum, flags) = (body.u32(44), body.u32(48), body.u32(52));
-    let two_node = flags & TWO_NODE != 0 && total <= 2;
-    let enough = quorum > total / 2;
-    assert!(enough || two_node, "quorum: {quorum} votes are said to be enough of {total}");
-}
-
-fn map_name(key: &str) -> Writer {
-    let mut w = Writer::new();
-    let mut field = [0; 256];
-    field[..key.len()].copy_from_slice(key.as_bytes());
-    w.u64(key.len() as u64).raw(&field);
-    w
+/// The reported quorum is more than half of the votes present, except that with `two_node` one vote
+/// of two is enough.
+fn check_quorum(info: &NodeInfo) {
+    let (total, quorum) = (info.total_votes, info.quorum);
+    let two_node = info.flags.contains(InfoFlags::TWO_NODE) && total <= 2;
+    let is_majority = quorum > total / 2;
+    assert!(is_majority || two_node, "quorum: {quorum} votes are said to be enough of {total}");
 }

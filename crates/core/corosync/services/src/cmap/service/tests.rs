@@ -1,10 +1,26 @@
 use super::*;
+use crate::cmap::Type;
+
+/// The request IDs of `ipc_cmap.h`. The tests also build their requests by hand, which checks
+/// `corosync-proto` independently.
+mod id {
+    pub(super) const SET: i32 = 0;
+    pub(super) const DELETE: i32 = 1;
+    pub(super) const GET: i32 = 2;
+    pub(super) const ADJUST: i32 = 3;
+    pub(super) const ITER_INIT: i32 = 4;
+    pub(super) const ITER_NEXT: i32 = 5;
+    pub(super) const ITER_FINALIZE: i32 = 6;
+    pub(super) const TRACK_ADD: i32 = 7;
+    pub(super) const TRACK_DELETE: i32 = 8;
+    pub(super) const SET_MAP: i32 = 9;
+}
 
 const ME: Conn = Conn(1);
 const OTHER: Conn = Conn(2);
 
 struct Bench {
-    service: Service,
+    service: CmapService,
     store: Store,
     stats: Numbers,
 }
@@ -28,23 +44,23 @@ impl Stats for Numbers {
 
 impl Bench {
     fn new() -> Self {
-        let mut service = Service::new();
+        let mut service = CmapService::new();
         service.accepted(ME);
         service.accepted(OTHER);
         Self { service, store: Store::new(), stats: Numbers::default() }
     }
 
-    fn ask(&mut self, conn: Conn, id: i32, body: Vec<u8>) -> Vec<Output> {
+    fn request(&mut self, conn: Conn, id: i32, body: Vec<u8>) -> Vec<Output> {
         let frame = Frame { channel: Channel::Request, id, error: 0, body };
         self.service.request(conn, &frame, &mut self.store, &self.stats)
     }
 
-    /// Asks and returns the answer, which comes last.
-    fn answer(&mut self, conn: Conn, id: i32, body: Vec<u8>) -> (i32, Vec<u8>) {
-        match self.ask(conn, id, body).pop() {
+    /// Sends a request and returns its reply, which is the last output.
+    fn reply(&mut self, conn: Conn, id: i32, body: Vec<u8>) -> (i32, Vec<u8>) {
+        match self.request(conn, id, body).pop() {
             Some(Output::Send { conn: to, frame }) if to == conn => {
                 assert_eq!(frame.channel, Channel::Response);
-                assert_eq!(frame.id, Request::response_id(id));
+                assert_eq!(frame.id, if id == id::SET_MAP { 10 } else { id });
                 (frame.error, frame.body)
             }
             other => panic!("no answer but {other:?}"),
@@ -52,14 +68,14 @@ impl Bench {
     }
 
     fn status(&mut self, conn: Conn, id: i32, body: Vec<u8>) -> i32 {
-        self.answer(conn, id, body).0
+        self.reply(conn, id, body).0
     }
 
     fn keys(&mut self, conn: Conn, prefix: &str) -> Vec<String> {
-        let (_, handle) = self.answer(conn, id::ITER_INIT, name(prefix));
+        let (_, handle) = self.reply(conn, id::ITER_INIT, name(prefix));
         let mut keys = Vec::new();
         loop {
-            let (status, body) = self.answer(conn, id::ITER_NEXT, handle.clone());
+            let (status, body) = self.reply(conn, id::ITER_NEXT, handle.clone());
             assert_eq!(body.len(), 280);
             if status != Status::Ok.code() {
                 assert_eq!(status, Status::NoSections.code());
@@ -91,21 +107,21 @@ fn set(key: &str, number: u8, len: u64, value: &[u8]) -> Vec<u8> {
     with(name(key), &[&len.to_le_bytes(), &u64::from(number).to_le_bytes(), value])
 }
 
-fn track(key: &str, wanted: i32, instance: u64) -> Vec<u8> {
-    with(name(key), &[&i64::from(wanted).to_le_bytes(), &instance.to_le_bytes()])
+fn track(key: &str, flags: i32, instance: u64) -> Vec<u8> {
+    with(name(key), &[&i64::from(flags).to_le_bytes(), &instance.to_le_bytes()])
 }
 
 #[test]
 fn a_value_that_is_set_is_read_back() {
     let mut bench = Bench::new();
-    assert_eq!(bench.answer(ME, id::SET, set("a.key", 11, 4, b"ring")), (1, vec![]));
-    let get = |room: u64| with(name("a.key"), &[&room.to_le_bytes()]);
+    assert_eq!(bench.reply(ME, id::SET, set("a.key", 11, 4, b"ring")), (1, vec![]));
+    let get = |capacity: u64| with(name("a.key"), &[&capacity.to_le_bytes()]);
     let size = with(5u64.to_le_bytes().to_vec(), &[&11u64.to_le_bytes()]);
-    assert_eq!(bench.answer(ME, id::GET, get(0)), (1, size.clone()));
-    assert_eq!(bench.answer(ME, id::GET, get(5)), (1, with(size.clone(), &[b"ring\0"])));
-    assert_eq!(bench.answer(ME, id::GET, get(7)), (1, with(size, &[b"ring\0\0\0"])));
-    assert_eq!(bench.answer(ME, id::GET, get(4)), (7, vec![0; 16]));
-    assert_eq!(bench.answer(ME, id::GET, get(u64::MAX)), (8, vec![0; 16]));
+    assert_eq!(bench.reply(ME, id::GET, get(0)), (1, size.clone()));
+    assert_eq!(bench.reply(ME, id::GET, get(5)), (1, with(size.clone(), &[b"ring\0"])));
+    assert_eq!(bench.reply(ME, id::GET, get(7)), (1, with(size, &[b"ring\0\0\0"])));
+    assert_eq!(bench.reply(ME, id::GET, get(4)), (7, vec![0; 16]));
+    assert_eq!(bench.reply(ME, id::GET, get(u64::MAX)), (8, vec![0; 16]));
     assert_eq!(bench.status(ME, id::GET, with(name("none"), &[&[0; 8]])), 12);
     assert_eq!(bench.status(ME, id::DELETE, name("a.key")), 1);
     assert_eq!(bench.status(ME, id::DELETE, name("a.key")), 12);
@@ -124,13 +140,13 @@ fn what_does_not_fit_is_refused() {
     assert_eq!(bench.status(ME, id::SET, set("a.key", 6, 2, &[1, 2])), 7);
     assert_eq!(bench.status(ME, id::SET, set("a.key", 12, 1 << 40, &[1, 2])), 7);
     assert_eq!(bench.status(ME, id::SET, vec![0; 20]), 7);
-    assert_eq!(bench.answer(ME, id::ITER_NEXT, vec![9; 8]), (9, vec![0; 280]));
+    assert_eq!(bench.reply(ME, id::ITER_NEXT, vec![9; 8]), (9, vec![0; 280]));
     assert_eq!(bench.status(ME, id::ITER_FINALIZE, vec![9; 8]), 9);
     assert_eq!(bench.status(ME, id::TRACK_DELETE, vec![9; 8]), 9);
     assert_eq!(bench.status(ME, id::TRACK_ADD, track("a.key", 16, 1)), 7);
-    assert_eq!(bench.ask(ME, 11, vec![]), []);
-    assert_eq!(bench.ask(ME, -1, vec![]), []);
-    assert_eq!(bench.ask(Conn(9), id::DELETE, name("a.key")), []);
+    assert_eq!(bench.request(ME, 11, vec![]), []);
+    assert_eq!(bench.request(ME, -1, vec![]), []);
+    assert_eq!(bench.request(Conn(9), id::DELETE, name("a.key")), []);
 }
 
 #[test]
@@ -146,9 +162,9 @@ fn iterations_see_their_prefix_in_order() {
 #[test]
 fn trackers_hear_before_the_answer_and_until_they_stop() {
     let mut bench = Bench::new();
-    let (_, handle) = bench.answer(OTHER, id::TRACK_ADD, track("a.", 15, 77));
+    let (_, handle) = bench.reply(OTHER, id::TRACK_ADD, track("a.", 15, 77));
     let inner = bench.store.track(Some("a.key"), 7).unwrap();
-    let outputs = bench.ask(ME, id::SET, set("a.key", 2, 1, &[5]));
+    let outputs = bench.request(ME, id::SET, set("a.key", 2, 1, &[5]));
     let [Output::Tell(notice), Output::Send { conn, frame }, Output::Send { conn: ME, .. }] =
         outputs.as_slice()
     else {
@@ -163,21 +179,21 @@ fn trackers_hear_before_the_answer_and_until_they_stop() {
     expected.push(5);
     assert_eq!(frame.body, expected);
     bench.store.untrack(inner).unwrap();
-    assert_eq!(bench.ask(ME, id::SET, set("a.key", 2, 1, &[5])).len(), 1, "no change");
-    let outputs = bench.ask(ME, id::ADJUST, with(name("a.key"), &[&(-6i64).to_le_bytes()]));
+    assert_eq!(bench.request(ME, id::SET, set("a.key", 2, 1, &[5])).len(), 1, "no change");
+    let outputs = bench.request(ME, id::ADJUST, with(name("a.key"), &[&(-6i64).to_le_bytes()]));
     let Output::Send { frame, .. } = &outputs[0] else { panic!("{outputs:?}") };
     assert_eq!(frame.body[312..], [255, 5], "the new value, then the old one");
-    assert_eq!(bench.answer(OTHER, id::TRACK_DELETE, handle), (1, 77u64.to_le_bytes().to_vec()));
-    assert_eq!(bench.ask(ME, id::DELETE, name("a.key")).len(), 1);
+    assert_eq!(bench.reply(OTHER, id::TRACK_DELETE, handle), (1, 77u64.to_le_bytes().to_vec()));
+    assert_eq!(bench.request(ME, id::DELETE, name("a.key")).len(), 1);
 }
 
 #[test]
 fn a_client_that_goes_takes_its_trackers_along() {
     let mut bench = Bench::new();
     bench.status(OTHER, id::TRACK_ADD, track("", 15, 1));
-    assert_eq!(bench.ask(ME, id::SET, set("a.key", 2, 1, &[5])).len(), 2);
+    assert_eq!(bench.request(ME, id::SET, set("a.key", 2, 1, &[5])).len(), 2);
     bench.service.closed(OTHER, &mut bench.store);
-    assert_eq!(bench.ask(ME, id::DELETE, name("a.key")).len(), 1);
+    assert_eq!(bench.request(ME, id::DELETE, name("a.key")).len(), 1);
     assert_eq!(bench.store.untrack(Tracker(0)), Err(Status::NotExist));
 }
 
@@ -187,7 +203,7 @@ fn the_map_of_statistics_is_read_only_but_can_be_cleared() {
     bench.stats.0.insert("stats.srp.mcast_tx".to_owned(), Value::U64(3));
     bench.stats.0.insert("stats.ipcs.service0.1.2.procname".to_owned(), Value::text("x"));
     let stats_map = 1i64.to_le_bytes().to_vec();
-    let (_, handle) = bench.answer(ME, id::ITER_INIT, name(""));
+    let (_, handle) = bench.reply(ME, id::ITER_INIT, name(""));
     assert_eq!(bench.status(ME, id::SET_MAP, stats_map.clone()), 10, "busy");
     bench.status(ME, id::ITER_FINALIZE, handle);
     assert_eq!(bench.status(ME, id::SET_MAP, 2i64.to_le_bytes().to_vec()), 12);
@@ -195,7 +211,7 @@ fn the_map_of_statistics_is_read_only_but_can_be_cleared() {
     assert_eq!(bench.keys(ME, "stats.s"), ["stats.srp.mcast_tx"]);
     assert_eq!(bench.status(ME, id::SET, set("stats.srp.mcast_tx", 8, 8, &[0; 8])), 11);
     assert_eq!(bench.status(ME, id::SET, set("stats.clear.none", 2, 1, &[1])), 19);
-    let outputs = bench.ask(ME, id::SET, set("stats.clear.all", 2, 1, &[1]));
+    let outputs = bench.request(ME, id::SET, set("stats.clear.all", 2, 1, &[1]));
     assert_eq!(outputs[0], Output::Clear(Clear::All));
     assert_eq!(bench.status(ME, id::DELETE, name("stats.clear.all")), 19);
     assert_eq!(bench.status(ME, id::TRACK_ADD, track("stats.", 8 | 4, 1)), 19);
@@ -206,8 +222,8 @@ fn the_map_of_statistics_is_read_only_but_can_be_cleared() {
     assert_eq!(bench.service.poll_stats(&bench.stats), []);
     assert_eq!(bench.status(ME, id::TRACK_ADD, track("stats.ipcs.", 8 | 4 | 1, 8)), 1);
     let value = Value::U32(0);
-    let told = |key| bench.service.stats_key_changed(Event::Add, key, &value).len();
-    assert_eq!((told("stats.ipcs.service0.5.6.sent"), told("stats.knet.handle.x")), (1, 0));
+    let notified = |key| bench.service.stats_key_changed(Event::Add, key, &value).len();
+    assert_eq!((notified("stats.ipcs.service0.5.6.sent"), notified("stats.knet.handle.x")), (1, 0));
 }
 
 #[test]
@@ -233,7 +249,7 @@ fn random_requests_never_panic() {
             body[..264].copy_from_slice(&name(["a.key", "b.key", "abc"][len % 3]));
         }
         let id = i32::try_from(rng.below(12)).unwrap();
-        bench.ask(ME, id, body);
+        bench.request(ME, id, body);
     }
     assert!(bench.store.iter().all(|(key, _)| crate::cmap::name::is_valid(key)));
 }

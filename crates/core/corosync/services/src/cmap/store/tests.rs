@@ -1,5 +1,7 @@
 use super::*;
 
+const PREFIX: i32 = TrackFlags::PREFIX.bits();
+
 fn notices(store: &mut Store) -> Vec<Notice> {
     std::iter::from_fn(|| store.poll_notice()).collect()
 }
@@ -49,10 +51,11 @@ fn the_same_value_again_is_no_change() {
     store.set("key", Value::U64(1)).unwrap();
     store.adjust("key", 0).unwrap();
     store.delete("key").unwrap();
-    let told: Vec<_> = notices(&mut store).into_iter().map(|n| (n.event, n.old, n.new)).collect();
+    let notified: Vec<_> =
+        notices(&mut store).into_iter().map(|n| (n.event, n.old, n.new)).collect();
     let (small, large) = (Some(Value::U32(1)), Some(Value::U64(1)));
     assert_eq!(
-        told,
+        notified,
         [
             (Event::Add, None, small.clone()),
             (Event::Modify, small, large.clone()),
@@ -78,12 +81,12 @@ fn trackers_hear_what_they_asked_for_nearest_first() {
     let deeper = store.track(Some("run.ab"), 7 | PREFIX).unwrap();
     let deletions = store.track(Some("run.ab"), 1).unwrap();
     store.set("run.ab", Value::U8(1)).unwrap();
-    let told: Vec<_> = notices(&mut store).into_iter().map(|n| n.tracker).collect();
-    assert_eq!(told, [exact_too, exact, deeper, below, below_too, everything_too, everything]);
+    let notified: Vec<_> = notices(&mut store).into_iter().map(|n| n.tracker).collect();
+    assert_eq!(notified, [exact_too, exact, deeper, below, below_too, everything_too, everything]);
     store.delete("run.ab").unwrap();
-    let told: Vec<_> = notices(&mut store).into_iter().map(|n| n.tracker).collect();
-    assert_eq!(told[0], deletions);
-    assert!(!told.contains(&nothing) && !told.contains(&below_too));
+    let notified: Vec<_> = notices(&mut store).into_iter().map(|n| n.tracker).collect();
+    assert_eq!(notified[0], deletions);
+    assert!(!notified.contains(&nothing) && !notified.contains(&below_too));
     assert_eq!(store.track(None, 16), Err(Status::InvalidParam));
 }
 
@@ -94,9 +97,9 @@ fn counting_tells_no_old_value() {
     store.set("stat.name", Value::text("x")).unwrap();
     store.track(Some("stat."), 7 | PREFIX).unwrap();
     store.count("stat.tx", 2).unwrap();
-    let told = notices(&mut store);
-    assert_eq!(told.len(), 1);
-    assert_eq!((&told[0].old, &told[0].new), (&None, &Some(Value::U64(3))));
+    let notified = notices(&mut store);
+    assert_eq!(notified.len(), 1);
+    assert_eq!((&notified[0].old, &notified[0].new), (&None, &Some(Value::U64(3))));
     assert_eq!(store.count("stat.name", 1), Err(Status::InvalidParam));
     assert_eq!(store.adjust("stat.name", 1), Err(Status::InvalidParam));
     assert_eq!(store.adjust("stat.none", 1), Err(Status::NotExist));

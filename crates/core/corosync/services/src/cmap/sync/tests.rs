@@ -58,10 +58,10 @@ fn hostile_messages_are_refused() {
 #[test]
 fn an_old_file_ends_the_daemon_once_and_only_when_others_are_newer() {
     let me = Node(1);
-    let sync = |mine: u64, others: &[u64], came_along| {
+    let sync = |mine: u64, others: &[u64], transitional_members| {
         let mut store = with_version(mine);
         let mut check = VersionCheck::new();
-        check.begin(&store, came_along);
+        check.begin(&store, transitional_members);
         for (version, node) in others.iter().zip(2..) {
             let message = Message::of(&with_version(*version), Reason::Sync);
             check.received(&mut store, me, Node(node), &message);
@@ -72,10 +72,10 @@ fn an_old_file_ends_the_daemon_once_and_only_when_others_are_newer() {
     let text = "Received config version (5) is different than my config version (3)! Exiting";
     assert_eq!(verdict, Verdict::Exit(text.to_owned()));
     assert_eq!(store.value("runtime.members.3.config_version"), Some(&Value::U64(5)));
-    for (mine, others, came_along) in
+    for (mine, others, transitional_members) in
         [(5, [3, 5], 1), (0, [3, 5], 1), (3, [5, 5], 0), (9, [3, 5], 1)]
     {
-        assert_eq!(sync(mine, &others, came_along).0, Verdict::Stay, "{mine}");
+        assert_eq!(sync(mine, &others, transitional_members).0, Verdict::Stay, "{mine}");
     }
 }
 
@@ -84,8 +84,8 @@ fn only_the_first_synchronization_with_others_counts() {
     let mut store = with_version(3);
     let mut check = VersionCheck::new();
     let newer = Message::of(&with_version(4), Reason::Sync);
-    for (came_along, fatal) in [(0, false), (1, true), (1, false)] {
-        check.begin(&store, came_along);
+    for (transitional_members, fatal) in [(0, false), (1, true), (1, false)] {
+        check.begin(&store, transitional_members);
         check.received(&mut store, Node(1), Node(2), &newer);
         assert_eq!(matches!(check.activate(), Verdict::Exit(_)), fatal);
     }
