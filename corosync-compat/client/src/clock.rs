@@ -1,9 +1,9 @@
-//! The calendar of the local time zone.
-#![allow(unsafe_code, reason = "std knows no time zones")]
+//! Converts a Unix time to the local time zone.
+#![allow(unsafe_code, reason = "std has no time zone support")]
 
 use std::mem::MaybeUninit;
 
-/// A moment as a clock on the wall shows it.
+/// A local date and time, with the fields of C's `struct tm`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LocalTime {
     /// 0 is Sunday.
@@ -12,18 +12,15 @@ pub struct LocalTime {
     pub month: u8,
     /// From 1.
     pub day: u8,
-    /// From 0.
     pub hour: u8,
-    /// From 0.
     pub minute: u8,
-    /// From 0; 60 in a leap second.
+    /// 60 in a leap second.
     pub second: u8,
-    /// As one says it.
+    /// The full year, for example 2026.
     pub year: i32,
 }
 
-/// The moment `seconds` after 1970 began, where we are; `None` for years that no
-/// calendar has.
+/// Converts seconds since the epoch to local time. Returns `None` if the year is out of range.
 pub fn local_time(seconds: i64) -> Option<LocalTime> {
     let mut parts = MaybeUninit::<libc::tm>::zeroed();
     // SAFETY: both pointers are valid for the call, which writes only `parts`.
@@ -31,7 +28,7 @@ pub fn local_time(seconds: i64) -> Option<LocalTime> {
     if result.is_null() {
         return None;
     }
-    // SAFETY: the call succeeded and filled it; before, it was zeroed.
+    // SAFETY: the call succeeded and filled `parts`, which was zeroed before.
     let parts = unsafe { parts.assume_init() };
     let small = |number: libc::c_int| u8::try_from(number).ok();
     Some(LocalTime {

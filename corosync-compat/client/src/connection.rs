@@ -1,15 +1,14 @@
-//! One connection: requests with their responses, and events.
+//! A libqb connection to one service.
 
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
+use corosync_proto::Service;
 use qb_ipc::{BlockingClient, Frame};
-use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::CsError;
 
-/// What Corosync's libraries ask for, in bytes: their requests, responses and
-/// events are never longer.
+/// The buffer size that Corosync's libraries request, in bytes. No message is longer.
 const MAX_MESSAGE: u32 = 1 << 20;
 
 pub(crate) struct Connection {
@@ -17,19 +16,21 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    pub(crate) fn open(service: &str) -> Result<Self, CsError> {
-        Ok(Self { client: BlockingClient::connect(service, MAX_MESSAGE)? })
+    pub(crate) fn open(service: Service) -> Result<Self, CsError> {
+        let name = service.ipc_name().ok_or(CsError::LIBRARY)?;
+        Ok(Self { client: BlockingClient::connect(name, MAX_MESSAGE)? })
     }
 
-    /// Sends a request and gives the body of a response without error. Waits as
-    /// long as the daemon lives, as the reference's libraries do.
-    pub(crate) fn call(&mut self, id: i32, body: &[u8]) -> Result<Vec<u8>, CsError> {
-        let answer = self.client.request(id, body, None)?;
-        CsError::check(answer.error)?;
-        Ok(answer.body)
+    /// Sends a request, and returns the body of its reply if that has no error. Like upstream's
+    /// libraries, it waits for as long as the daemon exists.
+    pub(crate) fn call(&mut self, request: &Frame) -> Result<Vec<u8>, CsError> {
+        let reply = self.client.request(request.id, &request.body, None)?;
+        CsError::check(reply.error)?;
+        Ok(reply.body)
     }
 
-    /// The next event within `timeout`; `None` waits for ever.
+    /// Returns the next event, or `None` after the timeout. Without a timeout, it waits
+    /// indefinitely.
     pub(crate) fn event(&mut self, timeout: Option<Duration>) -> Result<Option<Frame>, CsError> {
         match self.client.recv_event(timeout) {
             Ok(frame) => Ok(Some(frame)),
@@ -38,48 +39,8 @@ impl Connection {
         }
     }
 
-    /// Becomes readable when an event or the end comes.
+    /// Becomes readable when an event arrives or the daemon disconnects.
     pub(crate) fn fd(&self) -> BorrowedFd<'_> {
         self.client.fd()
     }
-}
-
-/// Writes `len` bytes of `value`, with zeros where it is shorter.
-pub(crate) fn put_padded(out: &mut Writer, value: &[u8], len: usize) {
-    let value = &value[..value.len().min(len)];
-    out.raw(value).raw(&vec![0; len - value.len()]);
-}
-
-/// The text before the first zero byte.
-pub(crate) fn until_nul(bytes: &[u8]) -> &[u8] {
-    bytes.split(|byte| *byte == 0).next().unwrap_or_default()
-}
-
-/// Reads an integer and the bytes up to the next multiple of eight.
-pub(crate) trait Aligned {
-    /// An unsigned 32-bit number alone in eight bytes.
-    fn u32_of_8(&mut self, wanted: &'static str) -> Result<u32, Malformed>;
-    /// A byte alone in eight bytes.
-    fn u8_of_8(&mut self, wanted: &'static str) -> Result<u8, Malformed>;
-}
-
-impl Aligned for Reader<'_> {
-    fn u32_of_8(&mut self, wanted: &'static str) -> Result<u32, Malformed> {
-        let value = self.u32(wanted)?;
-        self.u32("its padding").map(|_| value)
-    }
-
-    fn u8_of_8(&mut self, wanted: &'static str) -> Result<u8, Malformed> {
-        let value = self.u8(wanted)?;
-        self.take(7, "its padding").map(|_| value)
-    }
-}
-
-/// Reads `count` numbers of 32 bits; a count that exceeds the bytes is malformed.
-pub(crate) fn u32_list(r: &mut Reader<'_>, count: u32) -> Result<Vec<u32>, Malformed> {
-    let fits = count as usize <= r.remaining() / 4;
-    if !fits {
-        return Err(r.refuse("as many entries as announced"));
-    }
-    (0..count).map(|_| r.u32("an entry")).collect()
 }

@@ -1,104 +1,51 @@
-//! The error numbers of Corosync's libraries.
+//! The error type of the client.
 
 use std::fmt;
 
-/// What a service answered, or what its library makes of a broken connection:
-/// `cs_error_t` without its `CS_OK`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+use corosync_proto::Status;
+
+/// A `cs_error_t` other than `CS_OK`. It is either the daemon's reply, which may have an unknown
+/// number, or upstream's translation of a connection failure.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+#[error("{}", self.name())]
 pub struct CsError(i32);
 
-macro_rules! errors {
-    ($($(#[$doc:meta])* $name:ident = $code:literal,)*) => {
-        impl CsError {
-            $($(#[$doc])* pub const $name: Self = Self($code);)*
-
-            /// The name by which tools print it.
-            pub fn name(self) -> &'static str {
-                match self {
-                    $(Self::$name => concat!("CS_ERR_", stringify!($name)),)*
-                    _ => "unknown error",
-                }
-            }
-        }
-    };
-}
-
-errors! {
-    /// The connection broke, or nobody serves the name.
-    LIBRARY = 2,
-    /// The versions do not fit.
-    VERSION = 3,
-    /// Not initialised.
-    INIT = 4,
-    /// It took too long.
-    TIMEOUT = 5,
-    /// Not now.
-    TRY_AGAIN = 6,
-    /// An argument that the service does not take.
-    INVALID_PARAM = 7,
-    /// No memory.
-    NO_MEMORY = 8,
-    /// A handle that is unknown.
-    BAD_HANDLE = 9,
-    /// Refused because something is in use.
-    BUSY = 10,
-    /// The caller may not do this.
-    ACCESS = 11,
-    /// There is no such thing.
-    NOT_EXIST = 12,
-    /// A name is too long.
-    NAME_TOO_LONG = 13,
-    /// There is one already.
-    EXIST = 14,
-    /// No room.
-    NO_SPACE = 15,
-    /// A signal came.
-    INTERRUPT = 16,
-    /// The name is unknown.
-    NAME_NOT_FOUND = 17,
-    /// A limit is reached.
-    NO_RESOURCES = 18,
-    /// The service cannot do this.
-    NOT_SUPPORTED = 19,
-    /// Not allowed in this state.
-    BAD_OPERATION = 20,
-    /// It was tried and failed.
-    FAILED_OPERATION = 21,
-    /// A message makes no sense.
-    MESSAGE_ERROR = 22,
-    /// A queue is full.
-    QUEUE_FULL = 23,
-    /// A queue is not there.
-    QUEUE_NOT_AVAILABLE = 24,
-    /// Unknown flags.
-    BAD_FLAGS = 25,
-    /// A message is too long.
-    TOO_BIG = 26,
-    /// The iteration is at its end.
-    NO_SECTIONS = 27,
-    /// A context is unknown.
-    CONTEXT_NOT_FOUND = 28,
-    /// Too many groups.
-    TOO_MANY_GROUPS = 30,
-    /// Security forbids it.
-    SECURITY = 100,
-}
-
-/// The answer that is no error.
-const OK: i32 = 1;
-
 impl CsError {
+    pub const LIBRARY: Self = Self(Status::Library.code());
+    pub const TIMEOUT: Self = Self(Status::Timeout.code());
+    pub const TRY_AGAIN: Self = Self(Status::TryAgain.code());
+    pub const INVALID_PARAM: Self = Self(Status::InvalidParam.code());
+    pub const NO_MEMORY: Self = Self(Status::NoMemory.code());
+    pub const BAD_HANDLE: Self = Self(Status::BadHandle.code());
+    pub const BUSY: Self = Self(Status::Busy.code());
+    pub const ACCESS: Self = Self(Status::Access.code());
+    pub const NOT_EXIST: Self = Self(Status::NotExist.code());
+    pub const NAME_TOO_LONG: Self = Self(Status::NameTooLong.code());
+    pub const EXIST: Self = Self(Status::Exist.code());
+    pub const NO_SPACE: Self = Self(Status::NoSpace.code());
+    pub const INTERRUPT: Self = Self(Status::Interrupt.code());
+    pub const NOT_SUPPORTED: Self = Self(Status::NotSupported.code());
+    pub const FAILED_OPERATION: Self = Self(Status::FailedOperation.code());
+    pub const MESSAGE_ERROR: Self = Self(Status::MessageError.code());
+    pub const TOO_BIG: Self = Self(Status::TooBig.code());
+    pub const NO_SECTIONS: Self = Self(Status::NoSections.code());
+
+    /// The name that tools print.
+    pub fn name(self) -> &'static str {
+        Status::from_code(self.0).map_or("unknown error", Status::name)
+    }
+
     /// The number, as some tools print it.
     pub fn code(self) -> i32 {
         self.0
     }
 
-    /// Judges the error field of a response.
-    pub(crate) fn check(answer: i32) -> Result<(), Self> {
-        if answer == OK { Ok(()) } else { Err(Self(answer)) }
+    /// Checks the error field of a reply.
+    pub(crate) fn check(code: i32) -> Result<(), Self> {
+        if code == Status::Ok.code() { Ok(()) } else { Err(Self(code)) }
     }
 
-    /// What the libraries make of an error number of libqb's.
+    /// Translates libqb's errno as upstream's libraries do.
     fn from_errno(errno: i32) -> Self {
         match errno {
             libc::EBADF => Self::BAD_HANDLE,
@@ -122,19 +69,11 @@ impl CsError {
     }
 }
 
-impl fmt::Display for CsError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
-    }
-}
-
 impl fmt::Debug for CsError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({})", self.name(), self.0)
     }
 }
-
-impl std::error::Error for CsError {}
 
 impl From<qb_ipc::Error> for CsError {
     fn from(e: qb_ipc::Error) -> Self {
@@ -142,7 +81,7 @@ impl From<qb_ipc::Error> for CsError {
     }
 }
 
-/// A response that is shorter than its layout.
+/// Upstream reports a truncated or invalid reply as a library error.
 impl From<sansio::wire::Malformed> for CsError {
     fn from(_: sansio::wire::Malformed) -> Self {
         Self::LIBRARY

@@ -1,121 +1,90 @@
-//! Whether the node is quorate, and who its members are.
+//! The quorum service: whether the node is quorate, and the members of its ring.
 
 use std::time::Duration;
 
-use sansio::wire::{Reader, Writer};
+use corosync_proto::Service;
+use corosync_proto::quorum::{Notification, QuorateReply, QuorumType, Request, TrackFlags};
 
 use crate::CsError;
-use crate::connection::{Aligned, Connection, u32_list};
+use crate::connection::Connection;
 
-const GET_QUORATE: i32 = 0;
-const TRACK_START: i32 = 1;
-const TRACK_STOP: i32 = 2;
-const GET_TYPE: i32 = 3;
-
-/// Id of the event that tells of quorum and members.
-const NOTIFICATION: i32 = 3;
-
-/// What to be told: the state as it is, once, or every change.
-pub(crate) const TRACK_CURRENT: u32 = 1;
-pub(crate) const TRACK_CHANGES: u32 = 2;
-
-/// Whether the cluster has a notion of quorum.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum QuorumKind {
-    /// No provider is configured: always quorate.
-    Free,
-    /// A provider decides.
-    Set,
-}
-
-/// Quorum and members at a moment.
+/// The quorum and the membership that a notification reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct View {
-    /// Whether the members have quorum.
+pub struct QuorumStatus {
     pub quorate: bool,
-    /// Sequence number of the ring.
     pub ring_seq: u64,
-    /// The members, in the order of the ring.
+    /// The members' node IDs, in ring order.
     pub members: Vec<u32>,
 }
 
-/// A connection to the service `quorum`.
+/// A connection to the quorum service.
 pub struct Quorum {
     connection: Connection,
-    kind: QuorumKind,
+    has_provider: bool,
 }
 
 impl Quorum {
-    /// Connects, and asks for the kind.
     pub fn open() -> Result<Self, CsError> {
-        let mut connection = Connection::open("quorum")?;
-        let body = connection.call(GET_TYPE, &[])?;
-        let number = Reader::new(&body).u32("the kind of quorum")?;
-        let kind = if number == 0 { QuorumKind::Free } else { QuorumKind::Set };
-        Ok(Self { connection, kind })
+        let mut connection = Connection::open(Service::QUORUM)?;
+        let quorum_type = QuorumType::decode(&connection.call(&Request::GetType.encode())?)?;
+        Ok(Self { connection, has_provider: quorum_type != QuorumType::FREE })
     }
 
-    /// Whether a provider decides.
-    pub fn kind(&self) -> QuorumKind {
-        self.kind
+    /// Whether a quorum provider is configured. Without one, the node is always quorate.
+    pub fn has_provider(&self) -> bool {
+        self.has_provider
     }
 
-    /// Whether the local node is quorate.
     pub fn is_quorate(&mut self) -> Result<bool, CsError> {
-        let body = self.connection.call(GET_QUORATE, &[])?;
-        Ok(Reader::new(&body).u32("whether quorate")? != 0)
+        let body = self.connection.call(&Request::GetQuorate.encode())?;
+        Ok(QuorateReply::decode(&body)?.quorate)
     }
 
-    /// Asks for one view, as it is now.
+    /// Requests one notification with the current state.
     pub fn track_current(&mut self) -> Result<(), CsError> {
-        self.track(TRACK_CURRENT)
+        self.connection.call(&Request::TrackStart(TrackFlags::CURRENT).encode()).map(drop)
     }
 
-    /// Asks for a view at each change from now on.
+    /// Requests a notification with the current state, and one for each change.
     pub fn track_changes(&mut self) -> Result<(), CsError> {
-        self.track(TRACK_CHANGES)
+        self.connection.call(&Request::TrackStart(TrackFlags::CHANGES).encode()).map(drop)
     }
 
-    fn track(&mut self, flags: u32) -> Result<(), CsError> {
-        let request = Writer::new().u32(flags).u32(0).finish();
-        self.connection.call(TRACK_START, &request).map(|_| ())
-    }
-
-    /// Wishes no more views.
     pub fn track_stop(&mut self) -> Result<(), CsError> {
-        self.connection.call(TRACK_STOP, &[]).map(|_| ())
+        self.connection.call(&Request::TrackStop.encode()).map(drop)
     }
 
-    /// The next view within `timeout`; `None` waits for ever.
-    pub fn next_view(&mut self, timeout: Option<Duration>) -> Result<Option<View>, CsError> {
+    /// Waits for the next notification. Returns `None` after the timeout, if there is one.
+    pub fn next_status(
+        &mut self,
+        timeout: Option<Duration>,
+    ) -> Result<Option<QuorumStatus>, CsError> {
         let Some(frame) = self.connection.event(timeout)? else { return Ok(None) };
-        if frame.id != NOTIFICATION {
+        if frame.id != Notification::ID {
             return Err(CsError::LIBRARY);
         }
-        decode_view(&frame.body).map(Some)
+        decode_status(&frame.body).map(Some)
     }
 }
 
-fn decode_view(body: &[u8]) -> Result<View, CsError> {
-    let mut r = Reader::new(body);
-    let quorate = r.u32_of_8("whether quorate")? != 0;
-    let ring_seq = r.u64("the ring")?;
-    // The list follows its length without padding.
-    let count = r.u32("the number of members")?;
-    Ok(View { quorate, ring_seq, members: u32_list(&mut r, count)? })
+fn decode_status(body: &[u8]) -> Result<QuorumStatus, CsError> {
+    let Notification { quorate, ring_seq, members, .. } = Notification::decode(body)?;
+    Ok(QuorumStatus { quorate, ring_seq, members: members.iter().map(|node| node.0).collect() })
 }
 
 #[cfg(test)]
 mod tests {
+    use sansio::wire::Writer;
+
     use super::*;
 
     #[test]
     fn views_are_read_and_short_ones_refused() {
         let bytes = Writer::new().u32(1).u32(0).u64(0x1c).u32(2).u32(1).u32(3).finish();
-        let view = View { quorate: true, ring_seq: 0x1c, members: vec![1, 3] };
-        assert_eq!(decode_view(&bytes), Ok(view));
+        let status = QuorumStatus { quorate: true, ring_seq: 0x1c, members: vec![1, 3] };
+        assert_eq!(decode_status(&bytes), Ok(status));
         for len in 0..bytes.len() {
-            assert_eq!(decode_view(&bytes[..len]), Err(CsError::LIBRARY));
+            assert_eq!(decode_status(&bytes[..len]), Err(CsError::LIBRARY));
         }
     }
 }

@@ -1,19 +1,19 @@
-//! Names of addresses.
+//! Reverse lookups of IP addresses.
 #![allow(unsafe_code, reason = "std resolves names to addresses, not addresses to names")]
 
 use std::mem::size_of;
 use std::net::IpAddr;
 
-/// Whether to ask the name service.
+/// Whether to query the name service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lookup {
-    /// The name if there is one, else the number.
+    /// The host name, or the numeric address if there is none.
     Name,
-    /// The number, always.
+    /// Always the numeric address.
     Number,
 }
 
-/// The name or number of an address, as getnameinfo(3) gives it.
+/// Formats an address with getnameinfo(3).
 pub fn host_name(address: IpAddr, lookup: Lookup) -> Option<Vec<u8>> {
     let flags = if lookup == Lookup::Number { libc::NI_NUMERICHOST } else { 0 };
     match address {
@@ -43,25 +43,25 @@ fn family(number: i32) -> libc::sa_family_t {
     libc::sa_family_t::try_from(number).expect("families are small numbers")
 }
 
-/// Asks for the name of a `sockaddr_in` or `sockaddr_in6`.
+/// Looks up a `sockaddr_in` or `sockaddr_in6`.
 fn look_up<S>(socket: &S, flags: i32) -> Option<Vec<u8>> {
-    const ROOM: libc::socklen_t = 1025; // NI_MAXHOST
-    let mut host = [0_u8; ROOM as usize];
+    const MAX_HOST: libc::socklen_t = 1025; // NI_MAXHOST
+    let mut host = [0_u8; MAX_HOST as usize];
     let len = libc::socklen_t::try_from(size_of::<S>()).ok()?;
-    // SAFETY: `socket` is a socket address of `len` bytes that lives through the
-    // call, `host` is writable and as long as said, and no service is asked for.
+    // SAFETY: `socket` is a socket address of `len` bytes that outlives the call. `host` is
+    // writable and has `MAX_HOST` bytes. No service name is requested.
     let result = unsafe {
         libc::getnameinfo(
             std::ptr::from_ref(socket).cast(),
             len,
             host.as_mut_ptr().cast(),
-            ROOM,
+            MAX_HOST,
             std::ptr::null_mut(),
             0,
             flags,
         )
     };
-    (result == 0).then(|| crate::connection::until_nul(&host).to_vec())
+    (result == 0).then(|| corosync_proto::until_nul(&host).to_vec())
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! One module per command; `main` takes the program's name and its arguments.
+//! One module per command. Each `main` takes the program's name followed by its arguments.
 
 pub mod blackbox;
 pub mod cfgtool;
@@ -7,12 +7,12 @@ pub mod cpgtool;
 pub mod keygen;
 pub mod quorumtool;
 
-/// The last part of a program's name.
+/// The last component of the program's path.
 fn base_name(program: &[u8]) -> &[u8] {
     program.rsplit(|b| *b == b'/').next().unwrap_or_default()
 }
 
-/// The addresses of a node, one per link; unused links leave only their blank.
+/// A node's addresses, separated by spaces. Unused links are skipped.
 fn addresses(
     cfg: &mut corosync_client::Cfg,
     node: u32,
@@ -28,7 +28,7 @@ fn addresses(
     Ok(text)
 }
 
-/// Takes the key of a configured node apart: its position, and what follows.
+/// Splits the key `nodelist.node.INDEX.FIELD` into the index and the field.
 fn node_key(key: &[u8]) -> Option<(&[u8], &[u8])> {
     let rest = key.strip_prefix(b"nodelist.node.")?;
     let end = rest.iter().position(|b| !b.is_ascii_digit())?;

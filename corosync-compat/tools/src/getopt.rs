@@ -3,26 +3,26 @@
 
 use cli_help::{Getopt, Match, Opt};
 
-use crate::output::say;
+use crate::output::eprint;
 
 /// The letter reported for an option that has only a long name. A command can have one such option.
 pub(crate) const NO_LETTER: char = '\0';
 
-/// What was found on a command line.
+/// The result of parsing one option.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Found {
     /// An option with its argument, which is empty if it has none.
     Option(char, Vec<u8>),
     /// An error, whose message has been printed.
-    Wrong,
+    Invalid,
 }
 
-/// Walks over a command line.
+/// An iterator over the options of a command line.
 pub(crate) struct Options {
     program: Vec<u8>,
     getopt: Getopt,
     /// Prints an error message.
-    complain: fn(&[u8]),
+    print_error: fn(&[u8]),
 }
 
 impl Options {
@@ -31,7 +31,7 @@ impl Options {
         let mut arguments = arguments.into_iter();
         let program = arguments.next().unwrap_or_default();
         let getopt = Getopt::new(tables, arguments.collect());
-        Self { program, getopt, complain: |text| say(text) }
+        Self { program, getopt, print_error: |text| eprint(text) }
     }
 
     /// The program's name as it was called.
@@ -47,8 +47,8 @@ impl Options {
             }
             Err(error) => {
                 let message = error.message();
-                (self.complain)(&[&self.program, b": ".as_slice(), &message, b"\n"].concat());
-                Found::Wrong
+                (self.print_error)(&[&self.program, b": ".as_slice(), &message, b"\n"].concat());
+                Found::Invalid
             }
         })
     }

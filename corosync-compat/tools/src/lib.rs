@@ -1,13 +1,11 @@
-//! The commands of Corosync, for its daemon or ours.
+//! Corosync's command-line tools. They work with upstream's daemon and with Systole's.
 //!
-//! Each command is a file of [`commands`], in the same four steps: its arguments
-//! are parsed into options, the options resolved into one thing to do, that is
-//! done through [`corosync_client`], and the result printed. Standard output is
-//! data and standard error is talk, both in the words that scripts know from
-//! Corosync 3.1.7; help texts are our own.
+//! Each module of [`commands`] parses its arguments, runs one action through [`corosync_client`],
+//! and prints the result. stdout is data and stderr is diagnostics. Both use the wording of
+//! Corosync 3.1.7, on which scripts rely. Only the help texts are Systole's own.
 //!
-//! The programs in `src/bin` only name their command, so that each is a file of
-//! its own at the path where it is expected.
+//! The programs in `src/bin` only call their command, so that each can be installed as a separate
+//! file.
 
 pub mod commands;
 mod getopt;
@@ -26,7 +24,7 @@ pub fn run(command: fn(Vec<Vec<u8>>) -> Exit) -> ExitCode {
     let exit = command(arguments);
     match output::flush() {
         Ok(()) => ExitCode::from(exit.code()),
-        // Nobody reads on: end as a process does that a SIGPIPE ends.
+        // stdout is closed. Exit with the status of a process that SIGPIPE has killed.
         Err(_) => ExitCode::from(128 + 13),
     }
 }

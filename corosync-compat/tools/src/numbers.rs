@@ -1,19 +1,19 @@
-//! Numbers in the texts that strtoll(3) and sscanf(3) of C take.
+//! Parses numbers as C's strtoll(3) and sscanf(3) do, and formats them as printf(3) does.
 
-/// A whole text that is a decimal number between `least` and `most`: blanks may
-/// stand before it, nothing after it.
-pub(crate) fn whole(text: &[u8], least: i64, most: i64) -> Option<i64> {
+/// Parses a decimal integer in the range `min..=max`. White space may precede it, and nothing may
+/// follow it.
+pub(crate) fn parse_integer(text: &[u8], min: i64, max: i64) -> Option<i64> {
     let (negative, digits) = sign_and_digits(text)?;
-    if digits.len() != without_blanks(text).len() - usize::from(has_sign(text)) {
+    if digits.len() != trim_start(text).len() - usize::from(has_sign(text)) {
         return None;
     }
     let magnitude = value(digits).filter(|value| *value <= 1 << 63)?;
     let number = if negative { -i128::from(magnitude) } else { i128::from(magnitude) };
     let number = i64::try_from(number).ok()?;
-    (least..=most).contains(&number).then_some(number)
+    (min..=max).contains(&number).then_some(number)
 }
 
-/// The number that a text begins with, kept within the type's range.
+/// Parses the integer at the start of a text, saturating at the limits of the type.
 pub(crate) fn scan_i64(text: &[u8]) -> Option<i64> {
     let (negative, digits) = sign_and_digits(text)?;
     let magnitude = i128::from(value(digits).unwrap_or(u64::MAX));
@@ -22,26 +22,24 @@ pub(crate) fn scan_i64(text: &[u8]) -> Option<i64> {
     i64::try_from(number).ok()
 }
 
-/// The number that a text begins with; a negative one counts back from the end
-/// of the range, as C has it.
+/// Parses the integer at the start of a text. As in C, a negative number wraps around.
 pub(crate) fn scan_u64(text: &[u8]) -> Option<u64> {
     let (negative, digits) = sign_and_digits(text)?;
     let Some(magnitude) = value(digits) else { return Some(u64::MAX) };
     Some(if negative { magnitude.wrapping_neg() } else { magnitude })
 }
 
-/// The number with fraction or exponent, the infinity or not-a-number that a
-/// text begins with.
+/// Parses the decimal number, infinity or NaN at the start of a text.
 pub(crate) fn scan_float(text: &[u8]) -> Option<f64> {
     Some(float_text(text)?.parse().expect("a text that was taken for a number"))
 }
 
-/// As [`scan_float`], rounded once only.
+/// Like [`scan_float`], but rounds directly to `f32`.
 pub(crate) fn scan_float32(text: &[u8]) -> Option<f32> {
     Some(float_text(text)?.parse().expect("a text that was taken for a number"))
 }
 
-/// `%f` of C: six digits after the point.
+/// Formats like C's `%f`, with six decimal places.
 pub(crate) fn fixed(number: f64) -> String {
     match number {
         n if n.is_nan() => if n.is_sign_negative() { "-nan" } else { "nan" }.into(),
@@ -50,18 +48,18 @@ pub(crate) fn fixed(number: f64) -> String {
     }
 }
 
-fn without_blanks(text: &[u8]) -> &[u8] {
+fn trim_start(text: &[u8]) -> &[u8] {
     let is_blank = |b: &u8| matches!(b, b' ' | b'\t'..=b'\r');
     let start = text.iter().position(|b| !is_blank(b)).unwrap_or(text.len());
     &text[start..]
 }
 
 fn has_sign(text: &[u8]) -> bool {
-    matches!(without_blanks(text), [b'+' | b'-', ..])
+    matches!(trim_start(text), [b'+' | b'-', ..])
 }
 
 fn sign_and_digits(text: &[u8]) -> Option<(bool, &[u8])> {
-    let text = without_blanks(text);
+    let text = trim_start(text);
     let (negative, text) = match text {
         [b'-', rest @ ..] => (true, rest),
         [b'+', rest @ ..] => (false, rest),
@@ -82,41 +80,42 @@ fn value(digits: &[u8]) -> Option<u64> {
         .try_fold(0_u64, |value, digit| value.checked_mul(10)?.checked_add(u64::from(digit - b'0')))
 }
 
-/// The beginning of a text that is a number in Rust's eyes, too.
+/// Extracts the number at the start of a text, in a syntax that Rust can parse.
 fn float_text(text: &[u8]) -> Option<String> {
-    let text = without_blanks(text);
+    let text = trim_start(text);
     let unsigned = match text {
         [b'+' | b'-', rest @ ..] => rest,
         _ => text,
     };
     let sign = if text.first() == Some(&b'-') { "-" } else { "" };
     for word in ["inf", "nan"] {
-        if begins(unsigned, word) {
-            // Who goes on with an "i" has to finish the long word.
-            let is_cut = begins(unsigned, "infi") && !begins(unsigned, "infinity");
-            return (!is_cut).then(|| format!("{sign}{word}"));
+        if starts_with_word(unsigned, word) {
+            // After "infi", the rest of "infinity" must follow.
+            let is_truncated =
+                starts_with_word(unsigned, "infi") && !starts_with_word(unsigned, "infinity");
+            return (!is_truncated).then(|| format!("{sign}{word}"));
         }
     }
-    let whole = leading_digits(unsigned);
-    let after = &unsigned[whole.len()..];
+    let integer_part = leading_digits(unsigned);
+    let after = &unsigned[integer_part.len()..];
     let fraction = match after {
         [b'.', rest @ ..] => leading_digits(rest),
         _ => &[],
     };
-    if whole.is_empty() && fraction.is_empty() {
+    if integer_part.is_empty() && fraction.is_empty() {
         return None;
     }
     let point = usize::from(after.first() == Some(&b'.'));
     let exponent = exponent(&after[point + fraction.len()..]);
     let text = |digits: &[u8]| String::from_utf8_lossy(digits).into_owned();
-    Some(format!("{sign}0{}.{}0{exponent}", text(whole), text(fraction)))
+    Some(format!("{sign}0{}.{}0{exponent}", text(integer_part), text(fraction)))
 }
 
-fn begins(text: &[u8], word: &str) -> bool {
+fn starts_with_word(text: &[u8], word: &str) -> bool {
     text.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word.as_bytes()))
 }
 
-/// The exponent that a text begins with; one without digits counts for none.
+/// The exponent at the start of a text. One without digits is ignored.
 fn exponent(text: &[u8]) -> String {
     let [b'e' | b'E', rest @ ..] = text else { return String::new() };
     let (sign, rest) = match rest {
@@ -136,14 +135,14 @@ mod tests {
 
     #[test]
     fn whole_numbers_leave_nothing_over() {
-        assert_eq!(whole(b"17", 1, 20), Some(17));
-        assert_eq!(whole(b" \t+17", 1, 20), Some(17));
-        assert_eq!(whole(b"-1", -5, 20), Some(-1));
+        assert_eq!(parse_integer(b"17", 1, 20), Some(17));
+        assert_eq!(parse_integer(b" \t+17", 1, 20), Some(17));
+        assert_eq!(parse_integer(b"-1", -5, 20), Some(-1));
         for text in ["", " ", "17x", "17 ", "0x11", "-", "21", "0", "99999999999999999999"] {
-            assert_eq!(whole(text.as_bytes(), 1, 20), None, "{text:?}");
+            assert_eq!(parse_integer(text.as_bytes(), 1, 20), None, "{text:?}");
         }
-        assert_eq!(whole(b"-9223372036854775808", i64::MIN, 0), Some(i64::MIN));
-        assert_eq!(whole(b"9223372036854775808", i64::MIN, i64::MAX), None);
+        assert_eq!(parse_integer(b"-9223372036854775808", i64::MIN, 0), Some(i64::MIN));
+        assert_eq!(parse_integer(b"9223372036854775808", i64::MIN, i64::MAX), None);
     }
 
     #[test]

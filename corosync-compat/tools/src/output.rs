@@ -1,27 +1,24 @@
-//! Printing, and what the exit status says.
+//! Buffered output, and the exit status.
 
 use std::io::{self, Write};
 use std::sync::Mutex;
 
 use corosync_client::CsError;
 
-/// What the exit status says.
+/// A command's exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// It worked.
     Success,
-    /// It did not.
     Failure,
-    /// It worked, and the node has no quorum.
+    /// The command succeeded, and the node is not quorate.
     NotQuorate,
-    /// The daemon answered with this error.
+    /// The daemon returned this error, whose number becomes the status.
     Service(CsError),
-    /// It did not, at a step that has a status of its own.
+    /// A failure with a status of its own, as in `corosync-keygen`.
     Step(u8),
 }
 
 impl Exit {
-    /// The number.
     pub fn code(self) -> u8 {
         match self {
             Self::Success => 0,
@@ -32,30 +29,34 @@ impl Exit {
         }
     }
 
-    /// Success or failure.
     pub fn from_success(success: bool) -> Self {
         if success { Self::Success } else { Self::Failure }
     }
 }
 
-/// What was printed since the last [`flush`]. Data goes out in one piece, or
-/// whenever a command begins to wait.
+/// The output since the last [`flush`]. It is written at exit, or before a command waits.
 static PENDING: Mutex<Vec<u8>> = Mutex::new(Vec::new());
 
-/// Prints data.
+/// Appends to the buffer for stdout.
 pub(crate) fn print(bytes: impl AsRef<[u8]>) {
     let mut pending = PENDING.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     pending.extend_from_slice(bytes.as_ref());
 }
 
-/// Says something on standard error, after the data that came before it.
-pub(crate) fn say(text: impl AsRef<[u8]>) {
-    // Who closed standard output or error does not want to know.
+/// Prints to stderr, after flushing stdout so that the two stay in order.
+pub(crate) fn eprint(text: impl AsRef<[u8]>) {
+    // There is no way to report that stdout or stderr is closed.
     let _ = flush();
     let _ = io::stderr().write_all(text.as_ref());
 }
 
-/// Hands the data over.
+/// Prints an error message, and returns the status with which to exit.
+pub(crate) fn fail(text: impl AsRef<[u8]>) -> Exit {
+    eprint(text);
+    Exit::Failure
+}
+
+/// Writes the buffer to stdout.
 pub(crate) fn flush() -> io::Result<()> {
     let mut pending = PENDING.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     let bytes = std::mem::take(&mut *pending);
@@ -64,7 +65,7 @@ pub(crate) fn flush() -> io::Result<()> {
     stdout.flush()
 }
 
-/// The system's words for an error, as C programs print them.
+/// The error's text without Rust's suffix, as strerror(3) returns it.
 pub(crate) fn system_text(error: &io::Error) -> String {
     let text = error.to_string();
     match text.rfind(" (os error ") {
@@ -73,10 +74,10 @@ pub(crate) fn system_text(error: &io::Error) -> String {
     }
 }
 
-/// Appends bytes, those that are not printable as `\xNN` and a backslash twice.
+/// Appends bytes, escaping a backslash as `\\` and unprintable bytes as `\xNN`.
 ///
-/// Bytes from 0x80 up come out with eight digits, `\xFFFFFF80`: that is what
-/// the reference prints, whose characters have a sign.
+/// Bytes from 0x80 up get eight digits, as in `\xFFFFFF80`, because upstream prints signed
+/// characters.
 pub(crate) fn escape(bytes: &[u8], out: &mut Vec<u8>) {
     for byte in bytes {
         match byte {

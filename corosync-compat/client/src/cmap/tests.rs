@@ -1,10 +1,12 @@
+use sansio::wire::Writer;
+
 use super::*;
 
-/// A change as the daemon sends it.
+/// Builds the body of a notification.
 fn change(event: u32, new: (u8, &[u8]), old: (u8, &[u8])) -> Vec<u8> {
     let mut out = Writer::new();
     out.u64(7);
-    put_key(&mut out, b"test.key").unwrap();
+    out.u64(8).raw(b"test.key").raw(&[0; 248]);
     out.u32(event).u32(0).u8(new.0).raw(&[0; 7]).u8(old.0).raw(&[0; 7]);
     out.u64(new.1.len() as u64).u64(old.1.len() as u64).raw(new.1).raw(old.1);
     out.finish()
@@ -47,25 +49,26 @@ fn values_survive_the_wire() {
         Value::U32(32),
         Value::I64(-64),
         Value::U64(64),
-        Value::F32(0.5),
-        Value::F64(-0.25),
+        Value::Float(0.5),
+        Value::Double(-0.25),
         Value::Text(b"text".to_vec()),
         Value::Binary(vec![0, 1, 0]),
     ];
     for (value, number) in values.into_iter().zip(1..) {
-        assert_eq!(value.kind().number(), number);
-        assert_eq!(Kind::from_number(number), Some(value.kind()));
-        assert_eq!(Value::from_bytes(value.kind(), &value.to_bytes()), Ok(value));
+        assert_eq!(value.value_type() as u8, number);
+        assert_eq!(Type::from_number(number), Some(value.value_type()));
+        let Request::Set { value: sent, .. } = Request::set(b"key", &value) else { unreachable!() };
+        assert_eq!(Value::from_daemon(value.value_type(), &sent.bytes), Some(value));
     }
-    assert_eq!(Kind::from_number(0), None);
-    assert_eq!(Kind::from_number(13), None);
+    assert_eq!(Type::from_number(0), None);
+    assert_eq!(Type::from_number(13), None);
 }
 
 #[test]
 fn names_are_bounded() {
-    let mut out = Writer::new();
-    assert_eq!(put_key(&mut out, &[b'k'; MAX_KEY_LEN]), Ok(()));
-    assert_eq!(out.finish().len(), 264);
-    assert_eq!(put_key(&mut out, &[b'k'; MAX_KEY_LEN + 1]), Err(CsError::NAME_TOO_LONG));
-    assert_eq!(put_key(&mut out, &vec![b'k'; 1 << 17]), Err(CsError::NAME_TOO_LONG));
+    let longest = [b'k'; MAX_KEY_LEN];
+    assert_eq!(checked(&longest), Ok(&longest[..]));
+    assert_eq!(Request::Delete { key: &longest }.encode().body.len(), 264);
+    assert_eq!(checked(&[b'k'; MAX_KEY_LEN + 1]), Err(CsError::NAME_TOO_LONG));
+    assert_eq!(checked(&vec![b'k'; 1 << 17]), Err(CsError::NAME_TOO_LONG));
 }

@@ -1,8 +1,7 @@
-//! `corosync-blackbox`: what the daemon recorded.
+//! `corosync-blackbox`: prints the daemon's flight recording.
 //!
-//! The daemon is told to hand over what it holds, as the reference's script
-//! does; then the recordings are printed. Those of Systole's daemon lie in a
-//! folder of segments, the format is that of `systole-replay`.
+//! Like upstream's script, it first makes the daemon flush its records. Systole's daemon writes
+//! them to a directory of segment files, in the format of `systole-replay`.
 
 use std::path::Path;
 use std::time::SystemTime;
@@ -12,7 +11,7 @@ use corosync_client::{Cmap, Value};
 use host::replay::{describe, read, segments, show_time};
 
 use crate::getopt::{Found, Options};
-use crate::output::{Exit, flush, print, say};
+use crate::output::{Exit, eprint, flush, print};
 
 const USAGE: &str = "\
 Usage: corosync-blackbox [DIRECTORY|FILE]
@@ -23,13 +22,12 @@ The default directory is /var/lib/corosync/recording.
 
 const OPTIONS: &[Opt] = &[Opt::letter_only('h', "Print this help and exit")];
 
-/// Where the daemon records.
-const FOLDER: &str = "/var/lib/corosync/recording";
+/// The daemon's recording directory.
+const RECORDING_DIR: &str = "/var/lib/corosync/recording";
 
-/// The keys that make the daemon hand over, in the order of the reference.
-const DUMP: [&str; 2] = ["runtime.blackbox.dump_state", "runtime.blackbox.dump_flight_data"];
+/// The keys that make the daemon flush its records, in the order in which upstream sets them.
+const DUMP_KEYS: [&str; 2] = ["runtime.blackbox.dump_state", "runtime.blackbox.dump_flight_data"];
 
-/// Runs the command.
 pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
     let mut options = Options::new(&[OPTIONS], arguments);
     match options.next() {
@@ -38,70 +36,73 @@ pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
             print(section("Options", OPTIONS));
             return Exit::Success;
         }
-        Some(Found::Wrong) => return Exit::Failure,
+        Some(Found::Invalid) => return Exit::Failure,
         None => {}
     }
     match options.operands().as_slice() {
         [] => {
-            ask_for_dump();
-            print_recording(Path::new(FOLDER))
+            request_dump();
+            print_recording(Path::new(RECORDING_DIR))
         }
         [name] => {
             use std::os::unix::ffi::OsStrExt;
             print_recording(Path::new(std::ffi::OsStr::from_bytes(name)))
         }
         _ => {
-            say("corosync-blackbox: only one directory or file can be given\n");
+            eprint("corosync-blackbox: only one directory or file can be given\n");
             Exit::Failure
         }
     }
 }
 
-/// A daemon that does not run or refuses has recorded all the same.
-fn ask_for_dump() {
+/// A failure is only reported, because the earlier records are on disk anyway.
+fn request_dump() {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
     let seconds = Value::Text(since.map_or(0, |d| d.as_secs()).to_string().into());
-    let asked = Cmap::open()
-        .and_then(|mut cmap| DUMP.iter().try_for_each(|key| cmap.set(key.as_bytes(), &seconds)));
-    if let Err(e) = asked {
-        say(format!("corosync-blackbox: cannot ask corosync to flush its latest records: {e}\n"));
+    let result = Cmap::open().and_then(|mut cmap| {
+        DUMP_KEYS.iter().try_for_each(|key| cmap.set(key.as_bytes(), &seconds))
+    });
+    if let Err(e) = result {
+        eprint(format!(
+            "corosync-blackbox: cannot ask corosync to flush its latest records: {e}\n"
+        ));
     }
 }
 
-fn print_recording(place: &Path) -> Exit {
-    let files = match segments(place) {
+fn print_recording(path: &Path) -> Exit {
+    let files = match segments(path) {
         Ok(files) => files,
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Vec::new(),
         Err(e) => {
-            say(format!("corosync-blackbox: {}: {e}\n", place.display()));
+            eprint(format!("corosync-blackbox: {}: {e}\n", path.display()));
             return Exit::Failure;
         }
     };
     if files.is_empty() {
-        say(format!(
+        eprint(format!(
             "corosync-blackbox: there is no recording in {}; corosync records only if \
              SYSTOLE_RECORDING is set in {}/corosync\n",
-            place.display(),
+            path.display(),
             option_env!("SYSTOLE_SYSCONFIG_DIR").unwrap_or("/etc/default")
         ));
         return Exit::Failure;
     }
-    let mut is_whole = true;
+    let mut is_complete = true;
     for file in files {
-        is_whole &= print_segment(&file);
+        is_complete &= print_segment(&file);
         if flush().is_err() {
             return Exit::Failure;
         }
     }
-    Exit::from_success(is_whole)
+    Exit::from_success(is_complete)
 }
 
-/// Prints what can be read; `false` if that is not all.
+/// Prints the readable part of a segment. Returns whether that was all of it.
 fn print_segment(file: &Path) -> bool {
     let segment = match read(file) {
         Ok(segment) => segment,
         Err(e) => {
-            say(format!("corosync-blackbox: {}: {e}\n", file.display()));
+            eprint(format!("corosync-blackbox: {}: {e}\n", file.display()));
             return false;
         }
     };
@@ -110,7 +111,7 @@ fn print_segment(file: &Path) -> bool {
         print(format!("{} {}\n", show_time(entry), describe(entry)));
     }
     if let Some(damage) = &segment.damage {
-        say(format!("corosync-blackbox: {}: {damage}\n", file.display()));
+        eprint(format!("corosync-blackbox: {}: {damage}\n", file.display()));
     }
     segment.damage.is_none()
 }

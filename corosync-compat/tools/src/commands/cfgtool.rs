@@ -1,14 +1,14 @@
-//! `corosync-cfgtool`: links and nodes, reload, logs, shutdown.
+//! `corosync-cfgtool`: shows links and nodes, and requests a reload, a kill or a shutdown.
 
 use std::cell::RefCell;
 use std::time::Duration;
 
 use cli_help::{Opt, section};
-use corosync_client::{Cfg, Cmap, CsError, MAX_LINKS, NodeStatus, Shutdown};
+use corosync_client::{Cfg, Cmap, CsError, MAX_LINKS, NodeStatusReply, ShutdownMode};
 
 use crate::getopt::{Found, NO_LETTER, Options};
-use crate::numbers::whole;
-use crate::output::{Exit, flush, print, say};
+use crate::numbers::parse_integer;
+use crate::output::{Exit, eprint, fail, flush, print};
 
 const USAGE: &str = "\
 Usage: corosync-cfgtool -s [-b] | -n | -a NODEID
@@ -37,8 +37,7 @@ const OPTIONS: &[Opt] = &[
     Opt::letter_only('r', ""),
 ];
 
-/// A shutdown that is refused because the cluster is forming is asked for again
-/// so often, a second apart.
+/// A shutdown request is tried this many times, a second apart, while the ring is synchronizing.
 const SHUTDOWN_TRIES: u32 = 30;
 
 #[derive(Clone, Copy)]
@@ -53,57 +52,56 @@ enum Action {
     Shutdown,
 }
 
-struct Wish {
+struct Args {
     action: Action,
     brief: bool,
     force: bool,
 }
 
-/// Runs the command.
 pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
-    match parse(arguments).and_then(|wish| run(&wish)) {
+    match parse(arguments).and_then(|args| run(&args)) {
         Ok(()) => Exit::Success,
         Err(exit) => exit,
     }
 }
 
-fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
-    let mut wish = Wish { action: Action::Help, brief: false, force: false };
+fn parse(arguments: Vec<Vec<u8>>) -> Result<Args, Exit> {
+    let mut args = Args { action: Action::Help, brief: false, force: false };
     let mut options = Options::new(&[OPTIONS], arguments);
     while let Some(found) = options.next() {
         let Found::Option(letter, value) = found else { return Err(Exit::Failure) };
         match letter {
-            's' => wish.action = Action::Links,
-            'n' => wish.action = Action::Nodes,
-            'R' => wish.action = Action::Reload,
-            'L' => wish.action = Action::Reopen,
-            'H' => wish.action = Action::Shutdown,
-            'k' => wish.action = Action::Kill(parse_node(&value)?),
-            'a' => wish.action = Action::Addresses(parse_node(&value)?),
-            'b' => wish.brief = true,
-            NO_LETTER => wish.force = true,
-            // `-h` is what happens without an action, `-i` and `-r` do nothing.
+            's' => args.action = Action::Links,
+            'n' => args.action = Action::Nodes,
+            'R' => args.action = Action::Reload,
+            'L' => args.action = Action::Reopen,
+            'H' => args.action = Action::Shutdown,
+            'k' => args.action = Action::Kill(parse_node(&value)?),
+            'a' => args.action = Action::Addresses(parse_node(&value)?),
+            'b' => args.brief = true,
+            NO_LETTER => args.force = true,
+            // Help is the default action, so `-h` needs no handling. `-i` and `-r` have no effect.
             _ => {}
         }
     }
-    Ok(wish)
+    Ok(args)
 }
 
 fn parse_node(text: &[u8]) -> Result<u32, Exit> {
-    let node = whole(text, 1, u32::MAX.into()).and_then(|node| u32::try_from(node).ok());
+    let node = parse_integer(text, 1, u32::MAX.into()).and_then(|node| u32::try_from(node).ok());
     node.ok_or_else(|| fail("The nodeid was not valid, try a positive number\n"))
 }
 
-fn run(wish: &Wish) -> Result<(), Exit> {
-    match wish.action {
+fn run(args: &Args) -> Result<(), Exit> {
+    match args.action {
         Action::Help => print_help(),
-        Action::Links => print_links(&Nodes::gather()?, wish.brief),
-        Action::Nodes => print_nodes(&Nodes::gather()?),
+        Action::Links => print_links(&Nodes::query()?, args.brief),
+        Action::Nodes => print_nodes(&Nodes::query()?),
         Action::Reload => reload()?,
         Action::Reopen => reopen()?,
         Action::Kill(node) => kill(node)?,
         Action::Addresses(node) => print_addresses(node)?,
-        Action::Shutdown => shutdown(wish.force)?,
+        Action::Shutdown => shutdown(args.force)?,
     }
     Ok(())
 }
@@ -116,36 +114,31 @@ fn print_help() {
     print(section("Options", &modifiers));
 }
 
-fn fail(text: impl AsRef<[u8]>) -> Exit {
-    say(text);
-    Exit::Failure
-}
-
 fn open_cfg() -> Result<Cfg, Exit> {
     Cfg::open().map_err(|e| {
         fail(format!("Could not initialize corosync configuration API error {}\n", e.code()))
     })
 }
 
-/// As [`open_cfg`], where the reference prints the error's name.
+/// Like [`open_cfg`], for the actions in which upstream prints the error's name.
 fn open_cfg_named() -> Result<Cfg, Exit> {
     Cfg::open()
         .map_err(|e| fail(format!("Could not initialize corosync configuration API error {e}\n")))
 }
 
-/// The configured nodes, and how to ask for their state.
+/// The configured nodes, and the connection through which their status is queried.
 struct Nodes {
     cfg: RefCell<Cfg>,
     local: u32,
-    /// By id.
+    /// The node IDs, sorted.
     nodes: Vec<u32>,
     is_knet: bool,
-    /// What is printed behind a link's number.
+    /// The transport that is printed after each link's number.
     link_transports: [Vec<u8>; MAX_LINKS],
 }
 
 impl Nodes {
-    fn gather() -> Result<Self, Exit> {
+    fn query() -> Result<Self, Exit> {
         let mut cfg = open_cfg()?;
         let mut cmap = Cmap::open().map_err(|e| {
             fail(format!("Could not initialize corosync cmap API error {}\n", e.code()))
@@ -179,44 +172,44 @@ fn configured_nodes(cmap: &mut Cmap) -> Result<Vec<u32>, Exit> {
 }
 
 fn link_transports(cmap: &mut Cmap, is_knet: bool) -> [Vec<u8>; MAX_LINKS] {
-    let usual: &[u8] = if is_knet { b"udp" } else { b"" };
+    let default: &[u8] = if is_knet { b"udp" } else { b"" };
     std::array::from_fn(|link| {
         let key = format!("totem.interface.{link}.knet_transport");
-        cmap.get_text(key.as_bytes()).unwrap_or_else(|_| usual.to_vec())
+        cmap.get_text(key.as_bytes()).unwrap_or_else(|_| default.to_vec())
     })
 }
 
-fn print_links(found: &Nodes, brief: bool) {
-    let (statuses, failures) = statuses(found);
+fn print_links(nodelist: &Nodes, brief: bool) {
+    let (statuses, failures) = statuses(nodelist);
     for (node, error) in failures {
-        say(format!(
+        eprint(format!(
             "Could not get the node status for nodeid {node}, the error is: {}\n",
             error.code()
         ));
     }
-    let local_at = found.nodes.iter().position(|node| *node == found.local).unwrap_or(0);
-    // The local node has no link to itself: what is in use shows another node.
-    let other_at = found.nodes.iter().rposition(|node| *node != found.local).unwrap_or(0);
-    for (number, link) in statuses[other_at].links.iter().enumerate() {
+    let local_at = nodelist.nodes.iter().position(|node| *node == nodelist.local).unwrap_or(0);
+    // The local node has no link to itself, so another node's status shows which links are enabled.
+    let other_at = nodelist.nodes.iter().rposition(|node| *node != nodelist.local).unwrap_or(0);
+    for (number, link) in statuses[other_at].status.links.iter().enumerate() {
         if !link.enabled {
             continue;
         }
         print(format!("LINK ID {number} "));
-        print(&found.link_transports[number]);
+        print(&nodelist.link_transports[number]);
         print("\n\taddr\t= ");
         print(&link.source);
         print("\n\tstatus");
         if brief {
             print("\t= ");
-            for (at, status) in statuses.iter().enumerate() {
-                print([if at == local_at { b'n' } else { digit(status, number) }]);
+            for (at, reply) in statuses.iter().enumerate() {
+                print([if at == local_at { b'n' } else { digit(reply, number) }]);
             }
             print("\n");
         } else {
             print(":\n");
-            for (at, status) in statuses.iter().enumerate() {
-                print(format!("\t\tnodeid: {:>10}:\t", status.node));
-                let connected = status.links.get(number).is_some_and(|link| link.connected);
+            for (at, reply) in statuses.iter().enumerate() {
+                print(format!("\t\tnodeid: {:>10}:\t", reply.node_id));
+                let connected = reply.status.links.get(number).is_some_and(|link| link.connected);
                 print(match (at == local_at, connected) {
                     (true, _) => "localhost\n",
                     (false, true) => "connected\n",
@@ -227,49 +220,51 @@ fn print_links(found: &Nodes, brief: bool) {
     }
 }
 
-/// Enabled counts one, connected two.
-fn digit(status: &NodeStatus, link: usize) -> u8 {
-    let link = status.links.get(link).cloned().unwrap_or_default();
+/// The brief form of a link's state: 1 for enabled, plus 2 for connected.
+fn digit(reply: &NodeStatusReply, link: usize) -> u8 {
+    let link = reply.status.links.get(link).cloned().unwrap_or_default();
     b'0' + u8::from(link.enabled) + 2 * u8::from(link.connected)
 }
 
-/// The state of each node as far as it can be had, and why not.
-fn statuses(found: &Nodes) -> (Vec<NodeStatus>, Vec<(u32, CsError)>) {
+/// Queries each node's status. A node whose query fails gets an empty status, and an entry in the
+/// list of failures.
+fn statuses(nodelist: &Nodes) -> (Vec<NodeStatusReply>, Vec<(u32, CsError)>) {
     let mut failures = Vec::new();
-    let mut cfg = found.cfg.borrow_mut();
+    let mut cfg = nodelist.cfg.borrow_mut();
     let mut status = |node: &u32| {
         cfg.node_status(*node).unwrap_or_else(|error| {
             failures.push((*node, error));
-            NodeStatus::default()
+            NodeStatusReply::default()
         })
     };
-    (found.nodes.iter().map(&mut status).collect(), failures)
+    (nodelist.nodes.iter().map(&mut status).collect(), failures)
 }
 
-fn print_nodes(found: &Nodes) {
-    for node in &found.nodes {
-        let Ok(status) = found.cfg.borrow_mut().node_status(*node) else { continue };
-        if status.reachable && status.node != found.local {
-            print_node(found, &status);
+fn print_nodes(nodelist: &Nodes) {
+    for node in &nodelist.nodes {
+        let Ok(reply) = nodelist.cfg.borrow_mut().node_status(*node) else { continue };
+        if reply.status.reachable && reply.node_id != nodelist.local {
+            print_node(nodelist, &reply);
         }
     }
 }
 
-fn print_node(found: &Nodes, status: &NodeStatus) {
-    print(format!("nodeid: {} reachable", status.node));
+fn print_node(nodelist: &Nodes, reply: &NodeStatusReply) {
+    let NodeStatusReply { node_id, status } = reply;
+    print(format!("nodeid: {node_id} reachable"));
     print(if status.remote { " remote" } else { "" });
     print(if status.external { " external" } else { "" });
     print("\n");
     for (number, link) in status.links.iter().enumerate().filter(|(_, link)| link.enabled) {
         print(format!("   LINK: {number} "));
-        print(&found.link_transports[number]);
+        print(&nodelist.link_transports[number]);
         print(" (");
         print(&link.source);
-        print(if found.is_knet { "->" } else { "" });
+        print(if nodelist.is_knet { "->" } else { "" });
         print(&link.destination);
         print(") enabled");
         print(if link.connected { " connected" } else { "" });
-        print(if link.dynconnected { " dynconnected" } else { "" });
+        print(if link.dynamic { " dynconnected" } else { "" });
         print(format!(" mtu: {}\n", link.mtu));
     }
     print("\n");
@@ -287,9 +282,9 @@ fn reload() -> Result<(), Exit> {
         result = cfg.reload();
     }
     result.map_err(|e| {
-        say(format!("Could not reload configuration. Error {e}\n"));
-        if let Ok(why) = Cmap::open().and_then(|mut map| map.get_text(b"config.reload_error")) {
-            say(format!("{}\n", String::from_utf8_lossy(&why)));
+        eprint(format!("Could not reload configuration. Error {e}\n"));
+        if let Ok(reason) = Cmap::open().and_then(|mut map| map.get_text(b"config.reload_error")) {
+            eprint(format!("{}\n", String::from_utf8_lossy(&reason)));
         }
         Exit::Service(e)
     })?;
@@ -300,7 +295,7 @@ fn reload() -> Result<(), Exit> {
 fn reopen() -> Result<(), Exit> {
     let mut cfg = open_cfg_named()?;
     cfg.reopen_logs().map_err(|e| {
-        say(format!("Could not reopen corosync logging files. Error {e}\n"));
+        eprint(format!("Could not reopen corosync logging files. Error {e}\n"));
         Exit::Service(e)
     })
 }
@@ -314,10 +309,10 @@ fn kill(node: u32) -> Result<(), Exit> {
 
 fn print_addresses(node: u32) -> Result<(), Exit> {
     let mut cfg = open_cfg()?;
-    // The reference prints the number with a sign.
-    let shown = node.cast_signed();
+    // Upstream prints the node ID as a signed number.
+    let signed_id = node.cast_signed();
     let addresses = super::addresses(&mut cfg, node)
-        .map_err(|_| fail(format!("Could not get node address for nodeid {shown}\n")))?;
+        .map_err(|_| fail(format!("Could not get node address for nodeid {signed_id}\n")))?;
     print(addresses);
     print("\n");
     Ok(())
@@ -328,19 +323,19 @@ fn print_addresses(node: u32) -> Result<(), Exit> {
 fn shutdown(force: bool) -> Result<(), Exit> {
     let mut cfg = open_cfg()?;
     print("Shutting down corosync\n");
-    let how = if force { Shutdown::Regardless } else { Shutdown::Request };
-    let mut result = cfg.try_shutdown(how);
+    let mode = if force { ShutdownMode::REGARDLESS } else { ShutdownMode::REQUEST };
+    let mut result = cfg.try_shutdown(mode);
     for _ in 1..SHUTDOWN_TRIES {
         if result != Err(CsError::TRY_AGAIN) {
             break;
         }
-        // Who waits shall see for what.
+        // Show the output so far before waiting.
         let _ = flush();
         std::thread::sleep(Duration::from_secs(1));
-        result = cfg.try_shutdown(how);
+        result = cfg.try_shutdown(mode);
     }
     if let Err(e) = result {
-        say(format!("Could not shutdown (error = {})\n", e.code()));
+        eprint(format!("Could not shutdown (error = {})\n", e.code()));
         if !force {
             return Err(Exit::Failure);
         }

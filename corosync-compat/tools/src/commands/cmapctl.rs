@@ -1,4 +1,4 @@
-//! `corosync-cmapctl`: keys of the configuration map.
+//! `corosync-cmapctl`: shows, changes and tracks cmap keys.
 
 mod load;
 mod render;
@@ -8,10 +8,10 @@ mod track;
 use std::time::Duration;
 
 use cli_help::{Opt, section};
-use corosync_client::{Cmap, CsError, Kind, Map, Track, Value};
+use corosync_client::{Cmap, CsError, Map, Track, Type, Value};
 
 use crate::getopt::{Found, Options};
-use crate::output::{Exit, flush, print, say};
+use crate::output::{Exit, eprint, fail, flush, print};
 use render::Style;
 
 const USAGE: &str = "\
@@ -51,8 +51,8 @@ const OPTIONS: &[Opt] = &[
     Opt::letter_only('q', "Print only values, without key names and types"),
 ];
 
-/// A daemon that is not ready is asked again so often, a second apart.
-const TRIES_AGAIN: u32 = 10;
+/// A request that gets `CS_ERR_TRY_AGAIN` is retried this many times, a second apart.
+const MAX_RETRIES: u32 = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Action {
@@ -67,33 +67,27 @@ enum Action {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-struct Wish {
+struct Args {
     action: Action,
     map: Map,
     style: Style,
     operands: Vec<Vec<u8>>,
 }
 
-/// Runs the command.
 pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
-    let done = parse(arguments).and_then(|wish| {
-        let mut cmap = open(wish.map)?;
-        run(&wish, &mut cmap)
+    let done = parse(arguments).and_then(|args| {
+        let mut cmap = open(args.map)?;
+        run(&args, &mut cmap)
     });
     done.err().unwrap_or(Exit::Success)
 }
 
-fn fail(text: impl AsRef<[u8]>) -> Exit {
-    say(text);
-    Exit::Failure
-}
-
-/// What a failed request for a key is said to be.
-fn about(what: &str, key: &[u8], error: CsError) -> Vec<u8> {
+/// The error message for a failed request about a key.
+fn key_error(what: &str, key: &[u8], error: CsError) -> Vec<u8> {
     [what.as_bytes(), key, format!(". Error {error}\n").as_bytes()].concat()
 }
 
-fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
+fn parse(arguments: Vec<Vec<u8>>) -> Result<Args, Exit> {
     let mut action = Action::List;
     let mut style = Style::default();
     let mut map = Map::Icmap;
@@ -117,7 +111,7 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
             }
             'm' => match parse_map(&value) {
                 Some(named) => (map, is_map_set) = (named, true),
-                // One that is wrong is no matter after one that is right.
+                // An invalid name is ignored after a valid one.
                 None if is_map_set => {}
                 None => {
                     return Err(fail("invalid map name, must be 'default', 'icmap' or 'stats'\n"));
@@ -136,7 +130,7 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
     if operands.is_empty() && !needs_none {
         return Err(fail("Expected key after options\n"));
     }
-    Ok(Wish { action, map, style, operands })
+    Ok(Args { action, map, style, operands })
 }
 
 fn parse_map(name: &[u8]) -> Option<Map> {
@@ -155,104 +149,105 @@ fn parse_statistics(name: Vec<u8>) -> Result<Vec<u8>, Exit> {
 }
 
 fn open(map: Map) -> Result<Cmap, Exit> {
-    patiently(|| Cmap::open_map(map))
+    with_retries(|| Cmap::open_map(map))
         .map_err(|e| fail(format!("Failed to initialize the cmap API. Error {e}\n")))
 }
 
-/// Asks again while the daemon says so, for a while.
-fn patiently<T>(mut ask: impl FnMut() -> Result<T, CsError>) -> Result<T, CsError> {
-    for _ in 0..TRIES_AGAIN {
-        match ask() {
+/// Retries a request while it fails with `CS_ERR_TRY_AGAIN`, up to [`MAX_RETRIES`] times.
+fn with_retries<T>(mut request: impl FnMut() -> Result<T, CsError>) -> Result<T, CsError> {
+    for _ in 0..MAX_RETRIES {
+        match request() {
             Err(CsError::TRY_AGAIN) => {}
-            answer => return answer,
+            result => return result,
         }
-        // What was printed so far shall be seen meanwhile.
+        // Show the output so far before waiting.
         let _ = flush();
         std::thread::sleep(Duration::from_secs(1));
     }
-    ask()
+    request()
 }
 
-fn run(wish: &Wish, cmap: &mut Cmap) -> Result<(), Exit> {
-    let operands = wish.operands.as_slice();
-    match &wish.action {
-        Action::List => list(wish, cmap),
-        Action::Get => operands.iter().try_for_each(|key| get(wish, cmap, key)),
+fn run(args: &Args, cmap: &mut Cmap) -> Result<(), Exit> {
+    let operands = args.operands.as_slice();
+    match &args.action {
+        Action::List => list(args, cmap),
+        Action::Get => operands.iter().try_for_each(|key| get(args, cmap, key)),
         Action::Set => match operands {
-            [key, kind, value, ..] => set::set(cmap, key, kind, value),
+            [key, type_name, value, ..] => set::set(cmap, key, type_name, value),
             _ => Err(fail("At least 3 parameters are expected for set\n")),
         },
         Action::Delete => operands.iter().try_for_each(|key| {
-            cmap.delete(key).map_err(|e| fail(about("Can't delete key ", key, e)))
+            cmap.delete(key).map_err(|e| fail(key_error("Can't delete key ", key, e)))
         }),
         Action::DeletePrefix => operands.iter().try_for_each(|prefix| delete_prefix(cmap, prefix)),
-        Action::Track(track) => track::track(wish.style, cmap, *track, operands),
+        Action::Track(track) => track::track(args.style, cmap, *track, operands),
         Action::Load(file) => load::load(cmap, file),
         Action::ClearStatistics(what) => {
-            // The reference does not look at the answer either.
+            // Upstream ignores the result too.
             let _ = cmap.set(&[b"stats.clear.".as_slice(), what].concat(), &Value::U32(1));
             Ok(())
         }
     }
 }
 
-/// Fails if as many prefixes as there are were in vain.
-fn list(wish: &Wish, cmap: &mut Cmap) -> Result<(), Exit> {
+/// Fails if no prefix matches any key.
+fn list(args: &Args, cmap: &mut Cmap) -> Result<(), Exit> {
     let everything = [Vec::new()];
-    let prefixes = if wish.operands.is_empty() { &everything[..] } else { &wish.operands };
-    let mut in_vain = 0;
+    let prefixes = if args.operands.is_empty() { &everything[..] } else { &args.operands };
+    let mut unmatched = 0;
     for prefix in prefixes {
         let mut found = false;
-        walk(cmap, prefix, |cmap, key, len, kind| {
+        for_each_key(cmap, prefix, |cmap, key, len, value_type| {
             found = true;
-            show(wish.style, cmap, key, len, kind);
+            show(args.style, cmap, key, len, value_type);
         })?;
-        in_vain += usize::from(!found);
+        unmatched += usize::from(!found);
     }
-    if in_vain == prefixes.len() { Err(Exit::Failure) } else { Ok(()) }
+    if unmatched == prefixes.len() { Err(Exit::Failure) } else { Ok(()) }
 }
 
 /// Calls `visit` for each key that begins with `prefix`.
-fn walk(
+fn for_each_key(
     cmap: &mut Cmap,
     prefix: &[u8],
-    mut visit: impl FnMut(&mut Cmap, &[u8], u64, Option<Kind>),
+    mut visit: impl FnMut(&mut Cmap, &[u8], u64, Option<Type>),
 ) -> Result<(), Exit> {
     let handle = cmap
         .begin_iteration(prefix)
         .map_err(|e| fail(format!("Failed to initialize iteration. Error {e}\n")))?;
     while let Ok(entry) = cmap.iterate(handle) {
-        visit(cmap, &entry.key, entry.value_len, entry.kind);
+        visit(cmap, &entry.key, entry.value_len, entry.value_type);
     }
-    // The daemon forgets the walk with the connection, if not now.
+    // If this fails, the daemon frees the iterator when the connection closes.
     let _ = cmap.end_iteration(handle);
     Ok(())
 }
 
-fn get(wish: &Wish, cmap: &mut Cmap, key: &[u8]) -> Result<(), Exit> {
-    let (kind, len) = cmap.describe(key).map_err(|e| fail(about("Can't get key ", key, e)))?;
-    show(wish.style, cmap, key, len, kind);
+fn get(args: &Args, cmap: &mut Cmap, key: &[u8]) -> Result<(), Exit> {
+    let (value_type, len) =
+        cmap.describe(key).map_err(|e| fail(key_error("Can't get key ", key, e)))?;
+    show(args.style, cmap, key, len, value_type);
     Ok(())
 }
 
-/// Asks for a value where it is needed, and prints it.
-fn show(style: Style, cmap: &mut Cmap, key: &[u8], len: u64, kind: Option<Kind>) {
-    if kind == Some(Kind::Binary) && !style.binary {
+/// Prints a key, and gets its value only if that is shown.
+fn show(style: Style, cmap: &mut Cmap, key: &[u8], len: u64, value_type: Option<Type>) {
+    if value_type == Some(Type::Binary) && !style.binary {
         print(render::line(style, key, &Value::Binary(Vec::new())));
         return;
     }
-    let len = if kind == Some(Kind::Binary) { len } else { len.max(16) };
-    match patiently(|| cmap.get_sized(key, len)) {
+    let len = if value_type == Some(Type::Binary) { len } else { len.max(16) };
+    match with_retries(|| cmap.get_sized(key, len)) {
         Ok(value) => print(render::line(style, key, &value)),
-        Err(e) => say(about("Can't get value of ", key, e)),
+        Err(e) => eprint(key_error("Can't get value of ", key, e)),
     }
 }
 
-/// A key that cannot be deleted is said, and the others go all the same.
+/// A key that cannot be deleted is reported, and does not stop the deletion of the others.
 fn delete_prefix(cmap: &mut Cmap, prefix: &[u8]) -> Result<(), Exit> {
-    walk(cmap, prefix, |cmap, key, _, _| {
+    for_each_key(cmap, prefix, |cmap, key, _, _| {
         if let Err(e) = cmap.delete(key) {
-            say(about("Can't delete key ", key, e));
+            eprint(key_error("Can't delete key ", key, e));
         }
     })
 }

@@ -1,10 +1,10 @@
 //! `corosync-cpgtool`: process groups and their members.
 
 use cli_help::{Opt, section};
-use corosync_client::{Cfg, Cpg, CsError, Iteration, Member};
+use corosync_client::{Cfg, Cpg, CsError, IterationEntry, IterationScope};
 
 use crate::getopt::{Found, Options};
-use crate::output::{Exit, escape, print, say};
+use crate::output::{Exit, eprint, escape, print};
 
 const USAGE: &str = "\
 Usage: corosync-cpgtool [-d CHARACTER] [-e] [-n]
@@ -21,90 +21,89 @@ const OPTIONS: &[Opt] = &[
 ];
 
 #[derive(Default)]
-struct Wish {
+struct Args {
     delimiter: Option<u8>,
     raw: bool,
     names_only: bool,
 }
 
-/// Runs the command.
 pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
     match parse(arguments) {
-        Ok(wish) => run(&wish),
+        Ok(args) => run(&args),
         Err(exit) => exit,
     }
 }
 
-fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
-    let mut wish = Wish::default();
+fn parse(arguments: Vec<Vec<u8>>) -> Result<Args, Exit> {
+    let mut args = Args::default();
     let mut options = Options::new(&[OPTIONS], arguments);
     while let Some(found) = options.next() {
         match found {
-            Found::Option('d', text) => wish.delimiter = text.first().copied().or(wish.delimiter),
-            Found::Option('n', _) => wish.names_only = true,
-            Found::Option('e', _) => wish.raw = true,
+            Found::Option('d', text) => args.delimiter = text.first().copied().or(args.delimiter),
+            Found::Option('n', _) => args.names_only = true,
+            Found::Option('e', _) => args.raw = true,
             Found::Option('h', _) => {
                 print(USAGE);
                 print(section("Options", OPTIONS));
                 return Err(Exit::Success);
             }
-            Found::Option(..) | Found::Wrong => return Err(Exit::Failure),
+            Found::Option(..) | Found::Invalid => return Err(Exit::Failure),
         }
     }
-    Ok(wish)
+    Ok(args)
 }
 
-fn run(wish: &Wish) -> Exit {
+fn run(args: &Args) -> Exit {
     let mut cpg = match Cpg::open() {
         Ok(cpg) => cpg,
         Err(e) => {
-            say(format!("Could not initialize corosync cpg API error {}\n", e.code()));
+            eprint(format!("Could not initialize corosync cpg API error {}\n", e.code()));
             return Exit::Failure;
         }
     };
     let mut cfg = match Cfg::open() {
         Ok(cfg) => cfg,
         Err(e) => {
-            say(format!("Could not initialize corosync configuration API error {}\n", e.code()));
+            eprint(format!("Could not initialize corosync configuration API error {}\n", e.code()));
             return Exit::Failure;
         }
     };
-    let what = if wish.names_only { Iteration::Names } else { Iteration::Members };
-    let handle = match cpg.begin_iteration(what) {
+    let scope = if args.names_only { IterationScope::Names } else { IterationScope::All };
+    let handle = match cpg.begin_iteration(scope) {
         Ok(handle) => handle,
         Err(e) => {
-            say(format!("Cannot initialize cpg iterator error {}\n", e.code()));
+            eprint(format!("Cannot initialize cpg iterator error {}\n", e.code()));
             return Exit::Failure;
         }
     };
-    let end = if wish.names_only {
-        print_names(wish, &mut cpg, handle);
+    let end = if args.names_only {
+        print_names(args, &mut cpg, handle);
         CsError::NO_SECTIONS
     } else {
-        print_members(wish, &mut cpg, handle, &mut cfg)
+        print_members(args, &mut cpg, handle, &mut cfg)
     };
     if end != CsError::NO_SECTIONS {
-        say(format!("cpg iteration error {}\n", end.code()));
+        eprint(format!("cpg iteration error {}\n", end.code()));
         return Exit::Failure;
     }
-    // The daemon forgets the walk with the connection, if not now.
+    // If this fails, the daemon frees the iterator when the connection closes.
     let _ = cpg.end_iteration(handle);
     Exit::Success
 }
 
-fn print_names(wish: &Wish, cpg: &mut Cpg, handle: u64) {
+fn print_names(args: &Args, cpg: &mut Cpg, handle: u64) {
     while let Ok(member) = cpg.iterate(handle) {
-        print(name_of(wish, &member.group));
-        print([wish.delimiter.unwrap_or(b'\n')]);
+        print(name_of(args, member.group.bytes()));
+        print([args.delimiter.unwrap_or(b'\n')]);
     }
-    if wish.delimiter.is_some() {
+    if args.delimiter.is_some() {
         print("\n");
     }
 }
 
-/// Gives why the walk ended.
-fn print_members(wish: &Wish, cpg: &mut Cpg, handle: u64, cfg: &mut Cfg) -> CsError {
-    match wish.delimiter {
+/// Returns the error that ended the iteration, which is normally `NO_SECTIONS`.
+fn print_members(args: &Args, cpg: &mut Cpg, handle: u64, cfg: &mut Cfg) -> CsError {
+    match args.delimiter {
         Some(d) => print([b"GRP_NAME", &[d][..], b"PID", &[d], b"NODEID\n"].concat()),
         None => print(format!("Group Name\t{:>10}\t{:>10}\n", "PID", "Node ID")),
     }
@@ -114,15 +113,15 @@ fn print_members(wish: &Wish, cpg: &mut Cpg, handle: u64, cfg: &mut Cfg) -> CsEr
             Ok(member) => member,
             Err(end) => return end,
         };
-        match wish.delimiter {
-            Some(d) => print(delimited(wish, &member, d)),
+        match args.delimiter {
+            Some(d) => print(delimited(args, &member, d)),
             None => {
-                if member.group != group {
-                    print(name_of(wish, &member.group));
+                if member.group.bytes() != group {
+                    print(name_of(args, member.group.bytes()));
                     print("\n");
-                    group.clone_from(&member.group);
+                    group = member.group.bytes().to_vec();
                 }
-                let Member { pid, node, .. } = member;
+                let (pid, node) = (member.pid, member.node.0);
                 print(format!(
                     "\t\t{pid:>10}\t{node:>10} ({})\n",
                     super::addresses(cfg, node).unwrap_or_default()
@@ -132,9 +131,9 @@ fn print_members(wish: &Wish, cpg: &mut Cpg, handle: u64, cfg: &mut Cfg) -> CsEr
     }
 }
 
-fn delimited(wish: &Wish, member: &Member, delimiter: u8) -> Vec<u8> {
-    let mut line = name_of(wish, &member.group);
-    for number in [member.pid, member.node] {
+fn delimited(args: &Args, member: &IterationEntry, delimiter: u8) -> Vec<u8> {
+    let mut line = name_of(args, member.group.bytes());
+    for number in [member.pid, member.node.0] {
         line.push(delimiter);
         line.extend_from_slice(number.to_string().as_bytes());
     }
@@ -142,9 +141,9 @@ fn delimited(wish: &Wish, member: &Member, delimiter: u8) -> Vec<u8> {
     line
 }
 
-fn name_of(wish: &Wish, group: &[u8]) -> Vec<u8> {
+fn name_of(args: &Args, group: &[u8]) -> Vec<u8> {
     let mut name = Vec::new();
-    match wish.raw {
+    match args.raw {
         true => name.extend_from_slice(group),
         false => escape(group, &mut name),
     }

@@ -9,8 +9,8 @@ use std::path::Path;
 use cli_help::{Opt, section};
 
 use crate::getopt::{Found, Options};
-use crate::numbers::whole;
-use crate::output::{Exit, flush, print, say, system_text};
+use crate::numbers::parse_integer;
+use crate::output::{Exit, eprint, flush, print, system_text};
 
 const USAGE: &str = "\
 Usage: corosync-keygen [-k FILE] [-r FILE] [-s BYTES]
@@ -30,141 +30,144 @@ const OPTIONS: &[Opt] = &[
     Opt::new("help", 'h', "Print this help and exit"),
 ];
 
-/// Bytes of a key: the least, the most, and those taken if nobody says.
-const LEAST: i64 = 128;
-const MOST: i64 = 4096;
-const USUAL: usize = 256;
+/// The minimum, maximum and default size of a key, in bytes.
+const MIN_KEY_LEN: i64 = 128;
+const MAX_KEY_LEN: i64 = 4096;
+const DEFAULT_KEY_LEN: usize = 256;
 
-struct Wish {
+struct Args {
     key_file: Vec<u8>,
     random_file: Vec<u8>,
     size: usize,
 }
 
-/// Runs the command.
 pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
     let program = arguments.first().cloned().unwrap_or_default();
     match parse(arguments) {
-        Ok(wish) => run(&wish, super::base_name(&program)),
+        Ok(args) => run(&args, super::base_name(&program)),
         Err(exit) => exit,
     }
 }
 
-fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
-    let mut wish = Wish {
+fn parse(arguments: Vec<Vec<u8>>) -> Result<Args, Exit> {
+    let mut args = Args {
         key_file: b"/etc/corosync/authkey".to_vec(),
         random_file: b"/dev/urandom".to_vec(),
-        size: USUAL,
+        size: DEFAULT_KEY_LEN,
     };
     let mut options = Options::new(&[OPTIONS], arguments);
     while let Some(found) = options.next() {
         match found {
-            Found::Option('k', file) => wish.key_file = file,
-            Found::Option('r', file) => wish.random_file = file,
-            Found::Option('s', size) => wish.size = parse_size(&options, &size)?,
+            Found::Option('k', file) => args.key_file = file,
+            Found::Option('r', file) => args.random_file = file,
+            Found::Option('s', size) => args.size = parse_size(&options, &size)?,
             Found::Option('l', _) => {}
             Found::Option('h', _) => {
                 print(USAGE);
                 print(section("Options", OPTIONS));
                 return Err(Exit::Success);
             }
-            Found::Option(..) | Found::Wrong => {
+            Found::Option(..) | Found::Invalid => {
                 print("Error parsing command line options.\n");
                 return Err(Exit::Failure);
             }
         }
     }
-    Ok(wish)
+    Ok(args)
 }
 
 fn parse_size(options: &Options, text: &[u8]) -> Result<usize, Exit> {
-    let size = whole(text, LEAST, MOST).and_then(|size| usize::try_from(size).ok());
+    let size =
+        parse_integer(text, MIN_KEY_LEN, MAX_KEY_LEN).and_then(|size| usize::try_from(size).ok());
     size.ok_or_else(|| {
         let mut line = super::base_name(options.program()).to_vec();
         line.extend_from_slice(
-            format!(": Unsupported key size (supported <{LEAST},{MOST}>)\n\n").as_bytes(),
+            format!(": Unsupported key size (supported <{MIN_KEY_LEN},{MAX_KEY_LEN}>)\n\n")
+                .as_bytes(),
         );
-        say(line);
+        eprint(line);
         Exit::Failure
     })
 }
 
-fn run(wish: &Wish, program: &[u8]) -> Exit {
+fn run(args: &Args, program: &[u8]) -> Exit {
     print("Corosync Cluster Engine Authentication key generator.\n");
-    match read_random(wish).and_then(|key| write_key(&wish.key_file, &key)) {
+    match read_random(args).and_then(|key| write_key(&args.key_file, &key)) {
         Ok(()) => Exit::Success,
-        Err(Failed { step, what, why }) => {
-            say([program, b": ".as_slice(), &what, b": ", system_text(&why).as_bytes(), b"\n"]
-                .concat());
-            Exit::Step(step)
+        Err(StepError { status, action, source }) => {
+            eprint(
+                [program, b": ".as_slice(), &action, b": ", system_text(&source).as_bytes(), b"\n"]
+                    .concat(),
+            );
+            Exit::Step(status)
         }
     }
 }
 
-/// What failed: the exit status of the step, its words, and the system's.
-struct Failed {
-    step: u8,
-    what: Vec<u8>,
-    why: io::Error,
+/// A failed step, with its exit status, its description and the system's error.
+struct StepError {
+    status: u8,
+    action: Vec<u8>,
+    source: io::Error,
 }
 
-impl Failed {
-    fn at(step: u8, what: impl Into<Vec<u8>>) -> impl FnOnce(io::Error) -> Self {
-        move |why| Self { step, what: what.into(), why }
+impl StepError {
+    fn at(status: u8, action: impl Into<Vec<u8>>) -> impl FnOnce(io::Error) -> Self {
+        move |source| Self { status, action: action.into(), source }
     }
 }
 
-fn read_random(wish: &Wish) -> Result<Vec<u8>, Failed> {
-    let bits = wish.size * 8;
+fn read_random(args: &Args) -> Result<Vec<u8>, StepError> {
+    let bits = args.size * 8;
     print(format!("Gathering {bits} bits for key from "));
-    print(&wish.random_file);
+    print(&args.random_file);
     print(".\n");
-    let mut source = File::open(path(&wish.random_file))
-        .map_err(Failed::at(1, "Failed to open random source"))?;
-    if wish.random_file == b"/dev/random" {
+    let mut random = File::open(path(&args.random_file))
+        .map_err(StepError::at(1, "Failed to open random source"))?;
+    if args.random_file == b"/dev/random" {
         print("Press keys on your keyboard to generate entropy.\n");
     }
-    let mut key = vec![0; wish.size];
+    let mut key = vec![0; args.size];
     let mut len = 0;
     while len < key.len() {
-        match source.read(&mut key[len..]) {
-            // The reference would ask for keys for ever.
+        match random.read(&mut key[len..]) {
+            // Upstream would prompt for keystrokes forever.
             Ok(0) => {
-                let why = io::Error::other(format!("it contains only {len} bytes"));
-                return Err(Failed::at(1, "Could not read the random source")(why));
+                let source = io::Error::other(format!("it contains only {len} bytes"));
+                return Err(StepError::at(1, "Could not read the random source")(source));
             }
             Ok(more) => len += more,
             Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
-            Err(e) => return Err(Failed::at(1, "Could not read /dev/random")(e)),
+            Err(e) => return Err(StepError::at(1, "Could not read /dev/random")(e)),
         }
         if len < key.len() {
             let bits = (key.len() - len) * 8;
             print(format!(
                 "Press keys on your keyboard to generate entropy ({bits} bits still needed).\n"
             ));
-            // Whoever sits at the keyboard has to see it now.
+            // Show the prompt before the next read blocks.
             let _ = flush();
         }
     }
     Ok(key)
 }
 
-fn write_key(name: &[u8], key: &[u8]) -> Result<(), Failed> {
-    let could_not = |what: &str| [b"Could not ", what.as_bytes(), b" ", name].concat();
+fn write_key(name: &[u8], key: &[u8]) -> Result<(), StepError> {
+    let could_not = |action: &str| [b"Could not ", action.as_bytes(), b" ", name].concat();
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(true).mode(0o600);
-    let mut file = options.open(path(name)).map_err(Failed::at(2, could_not("create")))?;
+    let mut file = options.open(path(name)).map_err(StepError::at(2, could_not("create")))?;
     file.set_permissions(Permissions::from_mode(0o400))
-        .map_err(Failed::at(3, "Failed to set key file permissions to 0400"))?;
+        .map_err(StepError::at(3, "Failed to set key file permissions to 0400"))?;
     print("Writing corosync key to ");
     print(name);
     print(".\n");
-    file.write_all(key).map_err(Failed::at(4, could_not("write")))?;
-    file.sync_all().or_else(not_a_disk).map_err(Failed::at(5, could_not("close")))
+    file.write_all(key).map_err(StepError::at(4, could_not("write")))?;
+    file.sync_all().or_else(ignore_unsupported).map_err(StepError::at(5, could_not("close")))
 }
 
-/// Devices and pipes cannot be synced, and need not be.
-fn not_a_disk(error: io::Error) -> io::Result<()> {
+/// Devices and pipes cannot be synced, which is not an error.
+fn ignore_unsupported(error: io::Error) -> io::Result<()> {
     match error.kind() {
         io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported => Ok(()),
         _ => Err(error),

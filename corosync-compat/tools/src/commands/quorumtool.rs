@@ -7,13 +7,13 @@ use std::time::SystemTime;
 
 use cli_help::{Opt, section};
 use corosync_client::{
-    Cfg, Cmap, CsError, Flags, Lookup, NodeInfo, Quorum, QuorumKind, View, Votequorum,
+    Cfg, Cmap, CsError, InfoFlags, Lookup, NodeInfo, Quorum, QuorumStatus, Votequorum,
 };
 
 use crate::getopt::{Found, Options};
-use crate::numbers::whole;
-use crate::output::{Exit, flush, print, say};
-use render::{List, Member, Status};
+use crate::numbers::parse_integer;
+use crate::output::{Exit, eprint, fail, flush, print};
+use render::{Header, Member, MemberList};
 
 const SUMMARY: &str = "\
 Show the cluster's quorum, votes and members, or change the votes.
@@ -42,10 +42,10 @@ const OPTIONS: &[Opt] = &[
     Opt::letter_only('p', "Show the Qdevice column even if no quorum device is registered"),
 ];
 
-/// The version of the reference that the output follows.
+/// The upstream version whose output the tool follows.
 const VERSION: &str = "3.1.7";
 
-/// The only provider that there is.
+/// The only quorum provider that exists.
 const VOTEQUORUM: &[u8] = b"corosync_votequorum";
 
 #[derive(Clone, Copy)]
@@ -58,52 +58,46 @@ enum Command {
     UnregisterDevice,
 }
 
-/// In which order members are listed.
+/// The order in which members are listed.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Order {
+enum SortOrder {
     Ring,
     Id,
     Name,
 }
 
-/// How things are shown.
+/// The output options.
 struct Style {
     hexadecimal: bool,
     lookup: Lookup,
     all_addresses: bool,
     always_devices: bool,
-    order: Order,
+    order: SortOrder,
 }
 
-struct Wish {
+struct Args {
     command: Command,
     node: Option<u32>,
     style: Style,
 }
 
-/// Runs the command.
 pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
-    let done = parse(arguments).and_then(|wish| {
+    let done = parse(arguments).and_then(|args| {
         let mut services = Services::open()?;
-        run(&wish, &mut services)
+        run(&args, &mut services)
     });
     done.err().unwrap_or(Exit::Success)
 }
 
-fn fail(text: impl AsRef<[u8]>) -> Exit {
-    say(text);
-    Exit::Failure
-}
-
-fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
+fn parse(arguments: Vec<Vec<u8>>) -> Result<Args, Exit> {
     let style = Style {
         hexadecimal: false,
         lookup: Lookup::Name,
         all_addresses: false,
         always_devices: false,
-        order: Order::Ring,
+        order: SortOrder::Ring,
     };
-    let mut wish = Wish { command: Command::Status, node: None, style };
+    let mut args = Args { command: Command::Status, node: None, style };
     let mut options = Options::new(&[COMMANDS, OPTIONS], arguments);
     while let Some(found) = options.next() {
         let Found::Option(letter, value) = found else {
@@ -111,27 +105,31 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
             return Err(Exit::Failure);
         };
         match letter {
-            's' => wish.command = Command::Status,
-            'm' => wish.command = Command::Monitor,
-            'l' => wish.command = Command::Members,
-            'f' => wish.command = Command::UnregisterDevice,
+            's' => args.command = Command::Status,
+            'm' => args.command = Command::Monitor,
+            'l' => args.command = Command::Members,
+            'f' => args.command = Command::UnregisterDevice,
             'e' => {
-                let complaint = "New expected votes value was not valid, try a positive number\n";
-                wish.command = Command::SetExpected(number(&value, 1, i32::MAX.into(), complaint)?);
+                let error_message =
+                    "New expected votes value was not valid, try a positive number\n";
+                args.command =
+                    Command::SetExpected(parse_number(&value, 1, i32::MAX.into(), error_message)?);
             }
             'v' => {
-                let complaint = "New votes value was not valid, try a positive number or zero\n";
-                wish.command = Command::SetVotes(number(&value, 0, i32::MAX.into(), complaint)?);
+                let error_message =
+                    "New votes value was not valid, try a positive number or zero\n";
+                args.command =
+                    Command::SetVotes(parse_number(&value, 0, i32::MAX.into(), error_message)?);
             }
             'n' => {
-                let complaint = "The nodeid was not valid, try a positive number\n";
-                wish.node = Some(number(&value, 1, u32::MAX.into(), complaint)?);
+                let error_message = "The nodeid was not valid, try a positive number\n";
+                args.node = Some(parse_number(&value, 1, u32::MAX.into(), error_message)?);
             }
-            'a' => wish.style.all_addresses = true,
-            'i' => wish.style.lookup = Lookup::Number,
-            'H' => wish.style.hexadecimal = true,
-            'p' => wish.style.always_devices = true,
-            'o' => wish.style.order = parse_order(&value)?,
+            'a' => args.style.all_addresses = true,
+            'i' => args.style.lookup = Lookup::Number,
+            'H' => args.style.hexadecimal = true,
+            'p' => args.style.always_devices = true,
+            'o' => args.style.order = parse_order(&value)?,
             'V' => {
                 print(format!("corosync-quorumtool version: {VERSION}\n"));
                 return Err(Exit::Success);
@@ -142,7 +140,7 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
             }
         }
     }
-    Ok(wish)
+    Ok(args)
 }
 
 fn print_help(program: &[u8]) {
@@ -152,30 +150,30 @@ fn print_help(program: &[u8]) {
     print(section("Options", OPTIONS));
 }
 
-fn number(text: &[u8], least: i64, most: i64, complaint: &str) -> Result<u32, Exit> {
-    let found = whole(text, least, most).and_then(|number| u32::try_from(number).ok());
-    found.ok_or_else(|| fail(complaint))
+fn parse_number(text: &[u8], min: i64, max: i64, error_message: &str) -> Result<u32, Exit> {
+    let found = parse_integer(text, min, max).and_then(|number| u32::try_from(number).ok());
+    found.ok_or_else(|| fail(error_message))
 }
 
-fn parse_order(text: &[u8]) -> Result<Order, Exit> {
+fn parse_order(text: &[u8]) -> Result<SortOrder, Exit> {
     match text {
-        b"a" => Ok(Order::Ring),
-        b"i" => Ok(Order::Id),
-        b"n" => Ok(Order::Name),
+        b"a" => Ok(SortOrder::Ring),
+        b"i" => Ok(SortOrder::Id),
+        b"n" => Ok(SortOrder::Name),
         _ => Err(fail(
             "Invalid ordering option. valid orders are a(address), i(node ID) or n(name)\n",
         )),
     }
 }
 
-/// The connections that every command wants.
+/// The connections that every command needs.
 struct Services {
     cmap: Cmap,
     quorum: Quorum,
     cfg: Cfg,
-    /// Where it is the provider.
+    /// Present if votequorum is the provider.
     votequorum: Option<Votequorum>,
-    /// Known with votequorum only.
+    /// The local node ID. It is 0 without votequorum.
     local: u32,
 }
 
@@ -199,23 +197,23 @@ impl Services {
 
     /// The provider, if one is configured.
     fn provider(&mut self) -> Option<Vec<u8>> {
-        match self.quorum.kind() {
-            QuorumKind::Free => None,
-            QuorumKind::Set => self.cmap.get_text(b"quorum.provider").ok(),
+        if !self.quorum.has_provider() {
+            return None;
         }
+        self.cmap.get_text(b"quorum.provider").ok()
     }
 
-    fn votequorum(&mut self, complaint: &str) -> Result<&mut Votequorum, Exit> {
-        self.votequorum.as_mut().ok_or_else(|| fail(complaint))
+    fn votequorum(&mut self, error_message: &str) -> Result<&mut Votequorum, Exit> {
+        self.votequorum.as_mut().ok_or_else(|| fail(error_message))
     }
 }
 
-fn run(wish: &Wish, services: &mut Services) -> Result<(), Exit> {
-    match wish.command {
-        Command::Status => show_status(&wish.style, services),
-        Command::Monitor => monitor(&wish.style, services),
-        Command::Members => show_members(&wish.style, services),
-        Command::SetVotes(votes) => set_votes(wish.node, votes, services),
+fn run(args: &Args, services: &mut Services) -> Result<(), Exit> {
+    match args.command {
+        Command::Status => show_status(&args.style, services),
+        Command::Monitor => monitor(&args.style, services),
+        Command::Members => show_members(&args.style, services),
+        Command::SetVotes(votes) => set_votes(args.node, votes, services),
         Command::SetExpected(votes) => services
             .votequorum("You cannot change expected votes, corosync is not using votequorum\n")?
             .set_expected(votes)
@@ -239,7 +237,7 @@ fn unregister_device(services: &mut Services) -> Result<(), Exit> {
     let info = votequorum
         .info(local)
         .map_err(|e| fail(format!("Unable to get quorum device info: {e}\n")))?;
-    if !info.flags.has(Flags::DEVICE_REGISTERED) {
+    if !info.flags.contains(InfoFlags::DEVICE_REGISTERED) {
         return Ok(());
     }
     votequorum
@@ -247,8 +245,8 @@ fn unregister_device(services: &mut Services) -> Result<(), Exit> {
         .map_err(|e| fail(format!("Unable to unregister quorum device: {e}\n")))
 }
 
-/// What each step of tracking is called when it fails.
-fn cannot(what: &'static str) -> impl Fn(CsError) -> Exit {
+/// Returns a function that reports the failure of the given step.
+fn report_failure(what: &'static str) -> impl Fn(CsError) -> Exit {
     move |e| fail(format!("Unable to {what}: {e}\n"))
 }
 
@@ -257,53 +255,54 @@ const START_VOTES: &str = "start votequorum status tracking";
 const DISPATCH: &str = "dispatch quorum status";
 const DISPATCH_VOTES: &str = "dispatch votequorum status";
 
-/// Waits for what was asked for by tracking.
+/// Unwraps the result of waiting for a notification.
 fn wait<T>(next: Result<Option<T>, CsError>, what: &'static str) -> Result<T, Exit> {
-    let answer = next.map_err(cannot(what))?;
-    // Without a time limit nothing but an answer or an error ends the wait.
-    answer.ok_or_else(|| cannot(what)(CsError::TRY_AGAIN))
+    let notification = next.map_err(report_failure(what))?;
+    // There is no timeout, so the wait cannot end without a notification or an error.
+    notification.ok_or_else(|| report_failure(what)(CsError::TRY_AGAIN))
 }
 
 fn show_status(style: &Style, services: &mut Services) -> Result<(), Exit> {
-    let is_quorate = services.quorum.is_quorate().map_err(cannot("get cluster quorate status"))?;
-    services.quorum.track_current().map_err(cannot(START))?;
-    let view = wait(services.quorum.next_view(None), DISPATCH)?;
+    let is_quorate =
+        services.quorum.is_quorate().map_err(report_failure("get cluster quorate status"))?;
+    services.quorum.track_current().map_err(report_failure(START))?;
+    let view = wait(services.quorum.next_status(None), DISPATCH)?;
     if services.quorum.track_stop().is_err() {
-        // In the reference's words, with the result of the step before.
-        say("Unable to stop quorum status tracking: success\n");
+        // Upstream's message has the result of the previous step, which succeeded.
+        eprint("Unable to stop quorum status tracking: success\n");
     }
     let mut representative = 0;
     if let Some(votequorum) = &mut services.votequorum {
-        votequorum.track_current().map_err(cannot(START_VOTES))?;
-        representative = wait(votequorum.next_ring(None), DISPATCH_VOTES)?.representative;
+        votequorum.track_current().map_err(report_failure(START_VOTES))?;
+        representative = wait(votequorum.next_ring(None), DISPATCH_VOTES)?.rep.0;
     } else if services.provider().is_none() {
-        // The reference asks votequorum also where there is no provider at all, on
-        // a handle that it never opened: scripts know this status by its failure.
-        return Err(cannot(START_VOTES)(CsError::BAD_HANDLE));
+        // Without any provider, upstream still calls votequorum, on a handle that it never opened.
+        // Scripts recognize this case by that failure.
+        return Err(report_failure(START_VOTES)(CsError::BAD_HANDLE));
     }
-    let view = View { quorate: is_quorate, ..view };
+    let view = QuorumStatus { quorate: is_quorate, ..view };
     show(style, services, &view, representative)?;
     if is_quorate { Ok(()) } else { Err(Exit::NotQuorate) }
 }
 
 fn monitor(style: &Style, services: &mut Services) -> Result<(), Exit> {
-    if services.quorum.kind() == QuorumKind::Free {
+    if !services.quorum.has_provider() {
         print("\nQuorum is not configured - cannot monitor\n");
         return show_status(style, services);
     }
-    services.quorum.track_changes().map_err(cannot(START))?;
+    services.quorum.track_changes().map_err(report_failure(START))?;
     if let Some(votequorum) = &mut services.votequorum {
-        votequorum.track_changes().map_err(cannot(START_VOTES))?;
+        votequorum.track_changes().map_err(report_failure(START_VOTES))?;
     }
     let mut representative = 0;
     loop {
-        let view = wait(services.quorum.next_view(None), DISPATCH)?;
+        let view = wait(services.quorum.next_status(None), DISPATCH)?;
         if let Some(votequorum) = &mut services.votequorum {
-            representative = wait(votequorum.next_ring(None), DISPATCH_VOTES)?.representative;
+            representative = wait(votequorum.next_ring(None), DISPATCH_VOTES)?.rep.0;
         }
         let shown = show(style, services, &view, representative);
         print("\n");
-        shown.inspect_err(|_| say("Unable to display quorum data\n"))?;
+        shown.inspect_err(|_| eprint("Unable to display quorum data\n"))?;
         if flush().is_err() {
             return Ok(());
         }
@@ -314,7 +313,7 @@ fn monitor(style: &Style, services: &mut Services) -> Result<(), Exit> {
 fn show(
     style: &Style,
     services: &mut Services,
-    view: &View,
+    view: &QuorumStatus,
     representative: u32,
 ) -> Result<(), Exit> {
     let provider = services.provider().unwrap_or_else(|| b"Not configured".to_vec());
@@ -322,7 +321,7 @@ fn show(
     let local = services.local;
     let seconds =
         SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |d| d.as_secs());
-    let status = Status {
+    let status = Header {
         time: corosync_client::local_time(seconds.cast_signed()),
         provider: &provider,
         local,
@@ -335,7 +334,7 @@ fn show(
     match &info {
         Ok(info) => print(render::votes(info)),
         Err(CsError::NOT_EXIST) => print(render::votes(&NodeInfo::default())),
-        Err(e) => say(format!("Unable to get node info: {e}\n")),
+        Err(e) => eprint(format!("Unable to get node info: {e}\n")),
     }
     print_members(style, services, view);
     match info {
@@ -345,13 +344,13 @@ fn show(
 }
 
 fn show_members(style: &Style, services: &mut Services) -> Result<(), Exit> {
-    services.quorum.track_current().map_err(cannot(START))?;
-    let view = wait(services.quorum.next_view(None), DISPATCH)?;
+    services.quorum.track_current().map_err(report_failure(START))?;
+    let view = wait(services.quorum.next_status(None), DISPATCH)?;
     print_members(style, services, &view);
     Ok(())
 }
 
-fn print_members(style: &Style, services: &mut Services, view: &View) {
+fn print_members(style: &Style, services: &mut Services, view: &QuorumStatus) {
     let mut members: Vec<Member> = view.members.iter().map(|node| Member::new(*node)).collect();
     if let Some(votequorum) = &mut services.votequorum {
         for member in &mut members {
@@ -367,15 +366,15 @@ fn print_members(style: &Style, services: &mut Services, view: &View) {
     for member in &mut members {
         member.name = names::name(style, &mut services.cmap, &mut services.cfg, member.node);
     }
-    // What the device's line says is taken from the first of the ring's order.
+    // The quorum device's line uses the information of the first member in ring order.
     let device = members.first().and_then(|first| first.info.clone());
     match style.order {
-        Order::Ring => {}
-        // The reference compares node ids as numbers with a sign.
-        Order::Id => members.sort_by_key(|member| member.node.cast_signed()),
-        Order::Name => members.sort_by(|a, b| a.name.cmp(&b.name)),
+        SortOrder::Ring => {}
+        // Upstream compares node IDs as signed numbers.
+        SortOrder::Id => members.sort_by_key(|member| member.node.cast_signed()),
+        SortOrder::Name => members.sort_by(|a, b| a.name.cmp(&b.name)),
     }
-    let list = List {
+    let list = MemberList {
         members: &members,
         device: device.as_ref(),
         local: services.local,

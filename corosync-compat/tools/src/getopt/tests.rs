@@ -15,16 +15,16 @@ const LONG: &[Opt] = &[
 ];
 
 thread_local! {
-    static HEARD: RefCell<String> = const { RefCell::new(String::new()) };
+    static ERRORS: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
-/// Options, operands and complaints of a command line.
+/// Returns the options, operands and error messages of a command line.
 fn parse(table: &[Opt], line: &str) -> (String, String, String) {
     let words = std::iter::once("tool").chain(line.split_whitespace());
     let mut options = Options::new(&[table], words.map(|w| w.as_bytes().to_vec()).collect());
-    HEARD.take();
-    options.complain = |text| {
-        HEARD.with_borrow_mut(|heard| heard.push_str(std::str::from_utf8(text).unwrap()));
+    ERRORS.take();
+    options.print_error = |text| {
+        ERRORS.with_borrow_mut(|errors| errors.push_str(std::str::from_utf8(text).unwrap()));
     };
     let mut found = Vec::new();
     while let Some(option) = options.next() {
@@ -32,15 +32,15 @@ fn parse(table: &[Opt], line: &str) -> (String, String, String) {
             Found::Option(letter, value) => {
                 format!("{letter}{}", String::from_utf8(value).unwrap())
             }
-            Found::Wrong => "?".into(),
+            Found::Invalid => "?".into(),
         });
     }
     let operands = options.operands().into_iter().map(|w| String::from_utf8(w).unwrap());
-    (found.join(" "), operands.collect::<Vec<_>>().join(" "), HEARD.take())
+    (found.join(" "), operands.collect::<Vec<_>>().join(" "), ERRORS.take())
 }
 
-fn of(found: &str, operands: &str, heard: &str) -> (String, String, String) {
-    (found.into(), operands.into(), heard.into())
+fn of(found: &str, operands: &str, errors: &str) -> (String, String, String) {
+    (found.into(), operands.into(), errors.into())
 }
 
 #[test]

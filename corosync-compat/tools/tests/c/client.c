@@ -1,8 +1,7 @@
 /*
- * A client of Corosync's own libraries for the tests: a member of a process
- * group with an odd name, who objects to shutdowns, and, if there is an
- * argument, a quorum device of that name. It says "ready" and lives until its
- * standard input ends.
+ * A test client that uses upstream's libraries. It joins a process group with an
+ * unusual name and vetoes shutdowns. With an argument, it also registers a quorum
+ * device of that name. It prints "ready", and runs until its stdin ends.
  */
 #include <poll.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
-//! One node, quorate on its own; and one without quorum.
+//! Tests with a single node, with and without a quorum provider.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::Child;
 
-use crate::node::{Node, User, VOTEQUORUM, Whose, configuration};
-use crate::same::{Did, same, same_after, same_as};
+use crate::node::{Node, User, VOTEQUORUM, Vendor, configuration};
+use crate::same::{Outcome, same, same_after, same_as};
 
 fn alone() -> Node {
     let mut node = Node::new();
@@ -57,12 +57,12 @@ fn strangers_are_refused_alike() {
         "corosync-cmapctl -s a.b u8 1",
         "corosync-cpgtool",
     ] {
-        let did = same_as(&node, User::Stranger, line, "");
-        assert_eq!(did.status, Some(1), "{line}: {did:?}");
+        let outcome = same_as(&node, User::Unauthorized, line, "");
+        assert_eq!(outcome.status, Some(1), "{line}: {outcome:?}");
     }
-    // The daemon can be told to let them in, at once.
+    // A `uidgid` key authorizes the user immediately.
     same(&node, "corosync-cmapctl -s uidgid.uid.64002 u8 1");
-    assert_eq!(same_as(&node, User::Stranger, "corosync-quorumtool", "").status, Some(0));
+    assert_eq!(same_as(&node, User::Unauthorized, "corosync-quorumtool", "").status, Some(0));
 }
 
 #[test]
@@ -178,45 +178,47 @@ fn a_file_is_loaded_alike() {
         ("empty", ""),
     ];
     for (name, text) in files {
-        std::fs::write(node.folder.join("etc").join(name), text).unwrap();
+        std::fs::write(node.directory.join("etc").join(name), text).unwrap();
         let load = format!("corosync-cmapctl -p /etc/corosync/{name}");
         let clear = || {
-            node.run(Whose::Debian, User::Root, "corosync-cmapctl -D test.", "");
+            node.run(Vendor::Debian, User::Root, "corosync-cmapctl -D test.", "");
         };
         clear();
-        let theirs = Did::of(&node.run(Whose::Debian, User::Root, &load, ""));
+        let theirs = Outcome::of(&node.run(Vendor::Debian, User::Root, &load, ""));
         let left = same(&node, "corosync-cmapctl test.");
         clear();
-        let ours = Did::of(&node.run(Whose::Ours, User::Root, &load, ""));
+        let ours = Outcome::of(&node.run(Vendor::Ours, User::Root, &load, ""));
         assert_eq!(ours, theirs, "{name}");
         assert_eq!(same(&node, "corosync-cmapctl test."), left, "{name}");
     }
-    same_as(&node, User::Stranger, "corosync-cmapctl -p /etc/corosync/good", "");
+    same_as(&node, User::Unauthorized, "corosync-cmapctl -p /etc/corosync/good", "");
 }
 
 /// Upstream exits with 0 in both cases.
 #[test]
 fn a_file_that_cannot_be_read_is_a_failure() {
     let node = alone();
-    let load = |whose: Whose, path: &str| {
-        Did::of(&node.run(whose, User::Root, &format!("corosync-cmapctl -p {path}"), ""))
+    let load = |vendor: Vendor, path: &str| {
+        Outcome::of(&node.run(vendor, User::Root, &format!("corosync-cmapctl -p {path}"), ""))
     };
-    let theirs = load(Whose::Debian, "/nonexistent");
-    assert_eq!(load(Whose::Ours, "/nonexistent"), Did { status: Some(1), ..theirs });
-    let directory = load(Whose::Ours, "/etc/corosync");
+    let theirs = load(Vendor::Debian, "/nonexistent");
+    assert_eq!(load(Vendor::Ours, "/nonexistent"), Outcome { status: Some(1), ..theirs });
+    let directory = load(Vendor::Ours, "/etc/corosync");
     assert_eq!(directory.stderr, "Could not read file: Is a directory\n");
     assert_eq!(directory.status, Some(1));
 }
 
-/// Lines of a list whose value did not change between two calls must be the
-/// same in ours; of the others (counters, times) the key and type must.
+/// A line whose value is the same in two runs of Debian's tool must be the same in Systole's. For
+/// the others, such as counters and times, only the key and the type must match.
 #[test]
 fn all_keys_are_listed_alike() {
     let node = alone();
     for line in ["corosync-cmapctl", "corosync-cmapctl -m stats", "corosync-cmapctl -b -m default"]
     {
-        let list = |whose| connections(&Did::of(&node.run(whose, User::Root, line, "")).stdout);
-        let (before, ours, after) = (list(Whose::Debian), list(Whose::Ours), list(Whose::Debian));
+        let list =
+            |vendor| connections(&Outcome::of(&node.run(vendor, User::Root, line, "")).stdout);
+        let (before, ours, after) =
+            (list(Vendor::Debian), list(Vendor::Ours), list(Vendor::Debian));
         let key = |line: &String| line.split(" = ").next().unwrap_or_default().to_owned();
         let keys = |lines: &[String]| lines.iter().map(key).collect::<Vec<_>>();
         assert_eq!(keys(&ours), keys(&before), "{line}");
@@ -230,10 +232,9 @@ fn all_keys_are_listed_alike() {
     same(&node, "corosync-cmapctl -C knet");
 }
 
-/// A connection's keys hold the process and the address of the connection,
-/// which differ in each call, and so does the value of the process. How many
-/// requests the asking connection made differs between the tools: Debian's asks
-/// for a text's length first, ours knows it from the list.
+/// A connection's keys contain its PID and address, which differ in each run. The number of
+/// requests also differs, because Debian's tool queries a string's length first, and Systole's
+/// takes it from the iteration.
 fn connections(list: &str) -> Vec<String> {
     let mask = |line: &str| match line.strip_prefix("stats.ipcs.service") {
         Some(rest) if rest.contains(".0x") => {
@@ -249,22 +250,22 @@ fn connections(list: &str) -> Vec<String> {
     list.lines().map(mask).collect()
 }
 
-/// A tool that is told to end by a line of input.
+/// A tracking tool, which exits on a line of input.
 struct Watcher(Child);
 
 impl Watcher {
-    fn end(mut self, input: &str) -> Did {
+    fn end(mut self, input: &str) -> Outcome {
         let mut stdin = self.0.stdin.take().unwrap();
         stdin.write_all(input.as_bytes()).unwrap();
         let output = self.0.wait_with_output().unwrap();
-        Did::of(&output)
+        Outcome::of(&output)
     }
 }
 
 #[test]
 fn changes_are_told_alike() {
     let node = alone();
-    std::fs::write(node.folder.join("etc/bytes"), [1, 2, 255]).unwrap();
+    std::fs::write(node.directory.join("etc/bytes"), [1, 2, 255]).unwrap();
     for line in [
         "corosync-cmapctl -T test.",
         "corosync-cmapctl -b -T test.",
@@ -272,10 +273,9 @@ fn changes_are_told_alike() {
         "corosync-cmapctl -t test.number",
         "corosync-cmapctl -t test.number test.text",
     ] {
-        let watch = |whose| Watcher(node.spawn(whose, User::Root, line));
-        let (theirs, ours) = (watch(Whose::Debian), watch(Whose::Ours));
-        // A tracker tells its key only to those who track: both are known to be
-        // ready when a key of theirs that changes has been seen in the daemon.
+        let watch = |vendor| Watcher(node.spawn(vendor, User::Root, line));
+        let (theirs, ours) = (watch(Vendor::Debian), watch(Vendor::Ours));
+        // A change is reported only to existing trackers, so wait until both tools track.
         until_tracking(&node, 2, line.matches("test.").count());
         for change in [
             "-s test.number u8 1",
@@ -287,7 +287,7 @@ fn changes_are_told_alike() {
             "-d test.number",
             "-D test.",
         ] {
-            node.run(Whose::Debian, User::Root, &format!("corosync-cmapctl {change}"), "");
+            node.run(Vendor::Debian, User::Root, &format!("corosync-cmapctl {change}"), "");
         }
         let (theirs, ours) = (theirs.end("q\n"), ours.end("q\n"));
         assert_eq!(ours, theirs, "{line}");
@@ -295,12 +295,12 @@ fn changes_are_told_alike() {
     }
 }
 
-/// Waits until as many connections of `corosync-cmapctl` beside the asking one
-/// have sent the requests that choose the map and add their trackers.
+/// Waits until `count` other connections of `corosync-cmapctl` have selected their map and added
+/// their trackers.
 fn until_tracking(node: &Node, count: usize, trackers: usize) {
     crate::node::until("the trackers are added", || {
-        let list = Did::of(&node.run(
-            Whose::Debian,
+        let list = Outcome::of(&node.run(
+            Vendor::Debian,
             User::Root,
             "corosync-cmapctl -m stats stats.ipcs.",
             "",
@@ -314,33 +314,34 @@ fn until_tracking(node: &Node, count: usize, trackers: usize) {
 #[test]
 fn the_end_of_input_ends_the_watch_alike() {
     let node = alone();
-    let did = same(&node, "corosync-cmapctl -t test.x");
-    assert_eq!(did.stdout, "Type \"q\" to finish\n");
-    assert_eq!(did.status, Some(0));
+    let outcome = same(&node, "corosync-cmapctl -t test.x");
+    assert_eq!(outcome.stdout, "Type \"q\" to finish\n");
+    assert_eq!(outcome.status, Some(0));
 }
 
 #[test]
 fn the_daemons_end_ends_the_watch_alike() {
     let mut node = alone();
-    let spawn = |whose, line| Watcher(node.spawn(whose, User::Root, line));
+    let spawn = |vendor, line| Watcher(node.spawn(vendor, User::Root, line));
     let watchers =
-        [Whose::Debian, Whose::Ours].map(|whose| spawn(whose, "corosync-cmapctl -T test."));
+        [Vendor::Debian, Vendor::Ours].map(|vendor| spawn(vendor, "corosync-cmapctl -T test."));
     until_tracking(&node, 2, 1);
-    node.run(Whose::Debian, User::Root, "corosync-cfgtool -H --force", "");
-    node.await_end();
-    let [theirs, ours] = watchers.map(|watcher| Did::of(&watcher.0.wait_with_output().unwrap()));
+    node.run(Vendor::Debian, User::Root, "corosync-cfgtool -H --force", "");
+    node.wait_for_exit();
+    let [theirs, ours] =
+        watchers.map(|watcher| Outcome::of(&watcher.0.wait_with_output().unwrap()));
     assert_eq!(ours, theirs);
     assert_eq!(ours.stderr, "Dispatch error CS_ERR_LIBRARY\n");
 }
 
-/// What is watched is to be seen at once, also where output is no terminal.
+/// Changes are printed immediately, even if stdout is not a terminal.
 #[test]
 fn changes_are_seen_when_they_happen() {
     let node = alone();
-    let mut child = node.spawn(Whose::Ours, User::Root, "corosync-cmapctl -T test.");
+    let mut child = node.spawn(Vendor::Ours, User::Root, "corosync-cmapctl -T test.");
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
     assert_eq!(lines.next().unwrap().unwrap(), "Type \"q\" to finish");
-    node.run(Whose::Ours, User::Root, "corosync-cmapctl -s test.now u8 1", "");
+    node.run(Vendor::Ours, User::Root, "corosync-cmapctl -s test.now u8 1", "");
     assert_eq!(lines.next().unwrap().unwrap(), "create> test.now (u8) = 1");
     child.stdin.as_mut().unwrap().write_all(b"quit\n").unwrap();
     let mut stderr = String::new();
@@ -352,10 +353,10 @@ fn changes_are_seen_when_they_happen() {
 #[test]
 fn a_reader_that_leaves_is_no_reason_to_complain() {
     let node = alone();
-    let mut child = node.spawn(Whose::Ours, User::Root, "corosync-cmapctl");
+    let mut child = node.spawn(Vendor::Ours, User::Root, "corosync-cmapctl");
     drop(child.stdout.take());
-    let did = Did::of(&child.wait_with_output().unwrap());
-    assert_eq!((did.stderr.as_str(), did.status), ("", Some(141)));
+    let outcome = Outcome::of(&child.wait_with_output().unwrap());
+    assert_eq!((outcome.stderr.as_str(), outcome.status), ("", Some(141)));
 }
 
 #[test]
@@ -371,9 +372,9 @@ fn votes_are_set_alike() {
         ("corosync-quorumtool", None),
         ("corosync-quorumtool -v 1", None),
     ] {
-        let did = same(&node, line);
+        let outcome = same(&node, line);
         if status.is_some() {
-            assert_eq!(did.status, status, "{line}: {did:?}");
+            assert_eq!(outcome.status, status, "{line}: {outcome:?}");
         }
         same(&node, "corosync-quorumtool");
     }
@@ -388,8 +389,8 @@ fn without_a_provider_there_is_no_quorum_to_speak_of() {
     }
     assert_eq!(same(&node, "corosync-quorumtool -l -H").status, Some(0));
     for line in ["-e 1", "-v 1", "-f"] {
-        let did = same(&node, &format!("corosync-quorumtool {line}"));
-        assert_eq!(did.status, Some(1), "{line}");
+        let outcome = same(&node, &format!("corosync-quorumtool {line}"));
+        assert_eq!(outcome.status, Some(1), "{line}");
     }
 }
 
@@ -405,11 +406,11 @@ fn a_reload_is_told_alike() {
 #[test]
 fn a_shutdown_is_asked_for_alike() {
     for line in ["corosync-cfgtool -H", "corosync-cfgtool --shutdown --force"] {
-        let [theirs, ours] = [Whose::Debian, Whose::Ours].map(|whose| {
+        let [theirs, ours] = [Vendor::Debian, Vendor::Ours].map(|vendor| {
             let mut node = alone();
-            let did = Did::of(&node.run(whose, User::Root, line, ""));
-            node.await_end();
-            did
+            let outcome = Outcome::of(&node.run(vendor, User::Root, line, ""));
+            node.wait_for_exit();
+            outcome
         });
         assert_eq!(ours, theirs);
         assert_eq!(ours.stdout, "Shutting down corosync\n");

@@ -1,18 +1,18 @@
-//! With a client of Debian's libraries at the daemon: process groups, an
-//! objection to shutdown, a quorum device.
+//! Tests with a C client of Debian's libraries, which provides process groups, a shutdown veto and
+//! a quorum device.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
-use crate::node::{Node, User, VOTEQUORUM, Whose, configuration, until};
-use crate::same::{Did, same};
+use crate::node::{Node, User, VOTEQUORUM, Vendor, configuration, until};
+use crate::same::{Outcome, same};
 
 /// Runs until it is dropped.
 struct Client(Child);
 
 impl Client {
     fn start(node: &Node, device: &str) -> Self {
-        let program = node.folder.join("client");
+        let program = node.directory.join("client");
         if !program.exists() {
             build(&program);
         }
@@ -43,9 +43,9 @@ fn build(program: &std::path::Path) {
         .args([source, "-lcpg", "-lcfg", "-lvotequorum"])
         .output()
         .expect("no gcc: apt install gcc");
-    let said = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     let remedy = "apt install libcpg-dev libcfg-dev libvotequorum-dev";
-    assert!(output.status.success(), "{said}: {remedy}");
+    assert!(output.status.success(), "{stderr}: {remedy}");
 }
 
 fn alone(more: &str) -> Node {
@@ -70,15 +70,16 @@ fn groups_are_listed_alike() {
 fn an_objection_holds_a_shutdown_back_unless_forced() {
     let mut node = alone(VOTEQUORUM);
     let client = Client::start(&node, "");
-    let [theirs, ours] = [Whose::Debian, Whose::Ours]
-        .map(|whose| Did::of(&node.run(whose, User::Root, "corosync-cfgtool -H", "")));
+    let [theirs, ours] = [Vendor::Debian, Vendor::Ours]
+        .map(|vendor| Outcome::of(&node.run(vendor, User::Root, "corosync-cfgtool -H", "")));
     assert_eq!(theirs.stderr, "Could not shutdown (error = 10)\n");
     // Upstream reports success although the daemon keeps running.
     assert_eq!(theirs.status, Some(0));
-    assert_eq!(ours, Did { status: Some(1), ..theirs });
-    let forced = Did::of(&node.run(Whose::Ours, User::Root, "corosync-cfgtool -H --force", ""));
+    assert_eq!(ours, Outcome { status: Some(1), ..theirs });
+    let forced =
+        Outcome::of(&node.run(Vendor::Ours, User::Root, "corosync-cfgtool -H --force", ""));
     assert_eq!((forced.stderr.as_str(), forced.status), ("", Some(0)));
-    node.await_end();
+    node.wait_for_exit();
     drop(client);
 }
 
@@ -88,7 +89,7 @@ fn a_quorum_device_is_shown_and_removed_alike() {
                   device {\n  model: net\n  votes: 1\n }\n}\n";
     let node = alone(quorum);
     let showing = ["", "-H", "-l", "-p -l", "-i"];
-    for whose in [Whose::Debian, Whose::Ours] {
+    for vendor in [Vendor::Debian, Vendor::Ours] {
         let client = Client::start(&node, "Qdev");
         for line in showing {
             same(&node, &format!("corosync-quorumtool {line}"));
@@ -96,10 +97,11 @@ fn a_quorum_device_is_shown_and_removed_alike() {
         let shown = same(&node, "corosync-quorumtool").stdout;
         assert!(shown.contains("NR") || shown.contains("NMW"), "{shown}");
         assert!(shown.contains("Qdev (votes 1)"), "{shown}");
-        let removed = Did::of(&node.run(whose, User::Root, "corosync-quorumtool -f", ""));
+        let removed = Outcome::of(&node.run(vendor, User::Root, "corosync-quorumtool -f", ""));
         assert_eq!((removed.stdout.as_str(), removed.stderr.as_str()), ("", ""));
-        assert_eq!(removed.status, Some(0), "{whose:?}");
-        let shown = || Did::of(&node.run(Whose::Debian, User::Root, "corosync-quorumtool", ""));
+        assert_eq!(removed.status, Some(0), "{vendor:?}");
+        let shown =
+            || Outcome::of(&node.run(Vendor::Debian, User::Root, "corosync-quorumtool", ""));
         until("the device is gone", || !shown().stdout.contains("Qdev"));
         same(&node, "corosync-quorumtool");
         drop(client);

@@ -1,5 +1,5 @@
-//! Debian's tools and ours, side by side, on the same running daemon: Debian's
-//! corosync 3.1.7, alone and as three nodes. Needs root and the package corosync.
+//! Compares Systole's tools with Debian's on the same running daemon, which is Debian's Corosync
+//! 3.1.7 on one node or three. The tests need root and the package corosync.
 
 mod alone;
 mod clients;

@@ -1,9 +1,8 @@
-//! Nodes for the tests: each a set of private namespaces with a daemon inside.
+//! The tests' nodes. Each is a set of private namespaces with a daemon inside.
 //!
-//! A node's first process waits in namespaces of its own for the end of a pipe
-//! that the test holds. All else of the node runs inside: its end is the end of
-//! every process of its pid namespace, and with them go mounts, interfaces and
-//! shared memory, also where the test is killed.
+//! A node's first process waits for the end of a pipe that the test holds. When it exits, its PID
+//! namespace ends, and with it all other processes, mounts, interfaces and shared memory. That also
+//! happens if the test is killed.
 
 use std::fs;
 use std::io::Write;
@@ -12,7 +11,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-/// The commands that are compared, with the programs that we built.
+/// The names of the commands, and the paths of Systole's programs.
 pub(crate) const OURS: [(&str, &str); 6] = [
     ("corosync-cfgtool", env!("CARGO_BIN_EXE_corosync-cfgtool")),
     ("corosync-cmapctl", env!("CARGO_BIN_EXE_corosync-cmapctl")),
@@ -22,17 +21,17 @@ pub(crate) const OURS: [(&str, &str); 6] = [
     ("corosync-blackbox", env!("CARGO_BIN_EXE_corosync-blackbox")),
 ];
 
-/// Nothing that is waited for takes longer.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The timeout for every wait.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Whose tool.
+/// Which implementation of a tool is run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Whose {
+pub(crate) enum Vendor {
     Debian,
     Ours,
 }
 
-impl Whose {
+impl Vendor {
     fn path(self) -> &'static str {
         match self {
             Self::Debian => "/usr/sbin:/usr/bin:/sbin:/bin",
@@ -41,26 +40,26 @@ impl Whose {
     }
 }
 
-/// As whom it runs.
+/// The user that runs a tool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum User {
     Root,
-    /// Nobody that corosync knows.
-    Stranger,
+    /// A user that Corosync has not authorized.
+    Unauthorized,
 }
 
-/// Private namespaces, with a daemon's files and perhaps a daemon.
+/// Private namespaces with a daemon's files, and the daemon once it has been started.
 pub(crate) struct Node {
     holder: Child,
-    /// The process inside, by its number outside.
+    /// The host PID of the namespaces' first process.
     inside: u32,
-    /// Its files on the host.
-    pub(crate) folder: PathBuf,
+    /// The directory on the host that has the node's files.
+    pub(crate) directory: PathBuf,
     daemon: Option<Child>,
 }
 
 impl Node {
-    /// Makes the namespaces; no daemon runs yet.
+    /// Creates the namespaces, without starting a daemon.
     pub(crate) fn new() -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(0);
         assert!(nix::unistd::geteuid().is_root(), "these tests make namespaces: run them as root");
@@ -68,12 +67,12 @@ impl Node {
         assert!(program.exists(), "no Debian corosync to compare with: apt install corosync");
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
         let name = format!("corosync-tools-{}-{number}", std::process::id());
-        let folder = std::env::temp_dir().join(name);
+        let directory = std::env::temp_dir().join(name);
         for part in ["etc", "var", "log"] {
-            fs::create_dir_all(folder.join(part)).unwrap();
+            fs::create_dir_all(directory.join(part)).unwrap();
         }
-        let (holder, inside) = hold(&folder);
-        Self { holder, inside, folder, daemon: None }
+        let (holder, inside) = hold(&directory);
+        Self { holder, inside, directory, daemon: None }
     }
 
     /// A command inside the node.
@@ -90,7 +89,7 @@ impl Node {
         assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
     }
 
-    /// The process inside, by its number outside.
+    /// The host PID of the namespaces' first process.
     pub(crate) fn pid(&self) -> u32 {
         self.inside
     }
@@ -98,56 +97,56 @@ impl Node {
     /// Starts Debian's daemon with this configuration, and waits until it answers.
     pub(crate) fn start(&mut self, configuration: &str) {
         self.configure(configuration);
-        let log = fs::File::create(self.folder.join("log/output")).unwrap();
+        let log = fs::File::create(self.directory.join("log/output")).unwrap();
         let mut command = self.command(&["/usr/sbin/corosync", "-f"]);
         command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
         let mut daemon = command.spawn().unwrap();
         until("the daemon answers", || {
             if let Some(status) = daemon.try_wait().unwrap() {
-                let log = fs::read_to_string(self.folder.join("log/corosync.log"));
+                let log = fs::read_to_string(self.directory.join("log/corosync.log"));
                 panic!("the daemon ended: {status}\n{}", log.unwrap_or_default());
             }
-            self.run(Whose::Debian, User::Root, "corosync-quorumtool -l", "").status.success()
+            self.run(Vendor::Debian, User::Root, "corosync-quorumtool -l", "").status.success()
         });
         self.daemon = Some(daemon);
     }
 
     /// Writes corosync.conf.
     pub(crate) fn configure(&self, configuration: &str) {
-        fs::write(self.folder.join("etc/corosync.conf"), configuration).unwrap();
+        fs::write(self.directory.join("etc/corosync.conf"), configuration).unwrap();
     }
 
-    /// Waits until the daemon has ended.
-    pub(crate) fn await_end(&mut self) {
+    /// Waits until the daemon has exited.
+    pub(crate) fn wait_for_exit(&mut self) {
         let mut daemon = self.daemon.take().expect("a daemon that was started");
         until("the daemon ends", || daemon.try_wait().unwrap().is_some());
     }
 
-    /// Runs a tool to its end. Words are parted by blanks.
-    pub(crate) fn run(&self, whose: Whose, user: User, line: &str, input: &str) -> Output {
-        let mut command = self.tool(whose, user, line);
+    /// Runs a tool to completion. `line` is split at white space.
+    pub(crate) fn run(&self, vendor: Vendor, user: User, line: &str, input: &str) -> Output {
+        let mut command = self.tool(vendor, user, line);
         if input.is_empty() {
-            // Debian's tools never find the end of a pipe that nobody wrote to.
+            // Debian's tools do not detect the end of a pipe that was never written to.
             command.stdin(Stdio::null());
         }
         let mut child = command.spawn().unwrap();
         if let Some(mut stdin) = child.stdin.take() {
-            // A tool that does not read may have ended already.
+            // A tool that does not read its input may have exited already.
             let _ = stdin.write_all(input.as_bytes());
         }
         child.wait_with_output().unwrap()
     }
 
-    /// Starts a tool with pipes at all three ends.
-    pub(crate) fn spawn(&self, whose: Whose, user: User, line: &str) -> Child {
-        self.tool(whose, user, line).spawn().unwrap()
+    /// Starts a tool with pipes for stdin, stdout and stderr.
+    pub(crate) fn spawn(&self, vendor: Vendor, user: User, line: &str) -> Child {
+        self.tool(vendor, user, line).spawn().unwrap()
     }
 
-    fn tool(&self, whose: Whose, user: User, line: &str) -> Command {
+    fn tool(&self, vendor: Vendor, user: User, line: &str) -> Command {
         // `env` looks the tool up, so that it is called by the same name.
-        let path = format!("PATH={}", whose.path());
+        let path = format!("PATH={}", vendor.path());
         let mut words = vec!["/usr/bin/env", "-i"];
-        if user == User::Stranger {
+        if user == User::Unauthorized {
             let ids = ["--reuid", "64002", "--regid", "64002", "--clear-groups"];
             words = [&["/usr/bin/setpriv"], &ids[..], &words].concat();
         }
@@ -170,18 +169,18 @@ impl Drop for Node {
         if let Some(daemon) = &mut self.daemon {
             let _ = daemon.wait();
         }
-        let _ = fs::remove_dir_all(&self.folder);
+        let _ = fs::remove_dir_all(&self.directory);
     }
 }
 
-/// Makes the namespaces and what lies in them.
-fn hold(folder: &Path) -> (Child, u32) {
+/// Creates the namespaces and their mounts.
+fn hold(directory: &Path) -> (Child, u32) {
     let mut script = format!(
         "mount --bind {0}/etc /etc/corosync; mount --bind {0}/var /var/lib/corosync; \
          mount --bind {0}/log /var/log/corosync; mount -t tmpfs none /dev/shm; \
          mount -t tmpfs -o mode=755 none /run; mkdir /run/ours; ip link set lo up; \
          hostname testhost; ",
-        folder.display()
+        directory.display()
     );
     for (name, program) in OURS {
         script += &format!("touch /run/ours/{name}; mount --bind '{program}' /run/ours/{name}; ");
@@ -190,7 +189,7 @@ fn hold(folder: &Path) -> (Child, u32) {
     let mut holder = Command::new("unshare")
         .args(["-n", "-m", "-i", "-u", "-p", "-f", "--kill-child", "--mount-proc"])
         .args(["--propagation", "private", "sh", "-ec", &script])
-        // It ends with this pipe, also if this process is killed.
+        // The process exits when this pipe closes, even if the test is killed.
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
@@ -204,10 +203,10 @@ fn hold(folder: &Path) -> (Child, u32) {
     (holder, inside)
 }
 
-/// Waits for a condition; a test that waits for ever has failed.
-pub(crate) fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
-    while !is_so() {
+/// Waits for a condition, and fails the test after [`TIMEOUT`].
+pub(crate) fn until(what: &str, mut condition: impl FnMut() -> bool) {
+    let deadline = Instant::now() + TIMEOUT;
+    while !condition() {
         assert!(Instant::now() < deadline, "in vain: {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
@@ -223,7 +222,7 @@ pub(crate) fn three() -> [Node; 3] {
             "ip link add v{number} type veth peer name eth0; ip link set v{number} master br0; \
              ip link set v{number} up"
         ));
-        // Moved from outside, where both processes have a number.
+        // The interface is moved from the host, where both processes have a PID.
         let status = Command::new("nsenter")
             .args(["-t", &nodes[0].pid().to_string(), "-n", "ip", "link", "set", "eth0"])
             .args(["netns", &node.pid().to_string()])

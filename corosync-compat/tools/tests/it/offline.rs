@@ -1,7 +1,7 @@
-//! No daemon runs.
+//! Tests without a running daemon.
 
-use crate::node::{Node, OURS, User, Whose};
-use crate::same::{Did, same, same_as};
+use crate::node::{Node, OURS, User, Vendor};
+use crate::same::{Outcome, same, same_as};
 
 #[test]
 fn without_a_daemon_each_tool_says_so() {
@@ -25,10 +25,10 @@ fn without_a_daemon_each_tool_says_so() {
         "corosync-cpgtool",
         "corosync-cpgtool -n",
     ] {
-        let did = same(&node, line);
-        assert!(!did.stderr.is_empty(), "{line}: {did:?}");
-        assert_eq!(did.status, Some(1), "{line}");
-        same_as(&node, User::Stranger, line, "");
+        let outcome = same(&node, line);
+        assert!(!outcome.stderr.is_empty(), "{line}: {outcome:?}");
+        assert_eq!(outcome.status, Some(1), "{line}");
+        same_as(&node, User::Unauthorized, line, "");
     }
 }
 
@@ -71,12 +71,12 @@ fn wrong_options_are_refused_alike() {
         "corosync-keygen -s 4097",
         "corosync-keygen -s 256x",
     ] {
-        let did = same(&node, line);
-        assert_eq!(did.status, Some(i32::from(line != "corosync-quorumtool -V")), "{line}");
+        let outcome = same(&node, line);
+        assert_eq!(outcome.status, Some(i32::from(line != "corosync-quorumtool -V")), "{line}");
     }
 }
 
-/// Help is in our own words; that there is some, where, and the status are alike.
+/// The help text is Systole's own, but its stream and the exit status match upstream's.
 #[test]
 fn help_goes_where_it_goes_there() {
     let node = Node::new();
@@ -91,8 +91,8 @@ fn help_goes_where_it_goes_there() {
         "corosync-keygen -h",
         "corosync-keygen --help",
     ] {
-        let [theirs, ours] = [Whose::Debian, Whose::Ours]
-            .map(|whose| Did::of(&node.run(whose, User::Root, line, "")));
+        let [theirs, ours] = [Vendor::Debian, Vendor::Ours]
+            .map(|vendor| Outcome::of(&node.run(vendor, User::Root, line, "")));
         assert!(!ours.stdout.is_empty() && !theirs.stdout.is_empty(), "{line}: {ours:?}");
         assert_eq!((&ours.stderr, ours.status), (&theirs.stderr, theirs.status), "{line}");
     }
@@ -101,7 +101,7 @@ fn help_goes_where_it_goes_there() {
 #[test]
 fn keys_are_generated_alike() {
     let node = Node::new();
-    let file = |name: &str| node.folder.join("etc").join(name);
+    let file = |name: &str| node.directory.join("etc").join(name);
     for (line, len) in [
         ("corosync-keygen", 256),
         ("corosync-keygen -l -s 128", 128),
@@ -120,28 +120,28 @@ fn keys_are_generated_alike() {
     assert_eq!(same(&node, "corosync-keygen -k /nonexistent/key").status, Some(2));
     assert_eq!(same(&node, "corosync-keygen -r /nonexistent").status, Some(1));
     assert_eq!(same(&node, "corosync-keygen -r /etc").status, Some(1));
-    let stranger = same_as(&node, User::Stranger, "corosync-keygen", "");
+    let stranger = same_as(&node, User::Unauthorized, "corosync-keygen", "");
     assert_eq!(stranger.status, Some(2));
 }
 
-/// The reference asks for keys for ever; ours ends.
+/// Upstream prompts for keystrokes forever, and Systole exits.
 #[test]
 fn a_source_of_too_few_bytes_is_an_error() {
     let node = Node::new();
-    std::fs::write(node.folder.join("etc/short"), [7; 100]).unwrap();
+    std::fs::write(node.directory.join("etc/short"), [7; 100]).unwrap();
     let line = "corosync-keygen -r /etc/corosync/short -k /etc/corosync/key";
-    let did = Did::of(&node.run(Whose::Ours, User::Root, line, ""));
-    assert_eq!(did.status, Some(1));
-    assert!(did.stderr.contains("only 100 bytes"), "{did:?}");
-    assert!(!node.folder.join("etc/key").exists());
+    let outcome = Outcome::of(&node.run(Vendor::Ours, User::Root, line, ""));
+    assert_eq!(outcome.status, Some(1));
+    assert!(outcome.stderr.contains("only 100 bytes"), "{outcome:?}");
+    assert!(!node.directory.join("etc/key").exists());
 }
 
 #[test]
 fn without_a_recording_the_blackbox_says_so() {
     let node = Node::new();
-    let did = Did::of(&node.run(Whose::Ours, User::Root, "corosync-blackbox", ""));
-    assert_eq!(did.status, Some(1));
-    assert!(did.stderr.contains("there is no recording in /var/lib/corosync"), "{did:?}");
+    let outcome = Outcome::of(&node.run(Vendor::Ours, User::Root, "corosync-blackbox", ""));
+    assert_eq!(outcome.status, Some(1));
+    assert!(outcome.stderr.contains("there is no recording in /var/lib/corosync"), "{outcome:?}");
     assert_eq!(OURS.len(), 6);
 }
 
@@ -153,15 +153,15 @@ fn the_blackbox_prints_what_was_recorded_and_names_damage() {
     let daemon = "corosync".to_owned();
     encode(Kind::Header(Header { daemon, ..Header::default() }), &mut bytes);
     encode(Kind::End(End { why: "it was asked to".to_owned() }), &mut bytes);
-    let file = node.folder.join("etc/recorded");
+    let file = node.directory.join("etc/recorded");
     let line = "corosync-blackbox /etc/corosync/recorded";
     std::fs::write(&file, &bytes).unwrap();
-    let whole = Did::of(&node.run(Whose::Ours, User::Root, line, ""));
+    let whole = Outcome::of(&node.run(Vendor::Ours, User::Root, line, ""));
     assert_eq!((whole.stderr.as_str(), whole.status), ("", Some(0)));
     assert!(whole.stdout.contains("it was asked to"), "{whole:?}");
     bytes.pop();
     std::fs::write(&file, &bytes).unwrap();
-    let cut = Did::of(&node.run(Whose::Ours, User::Root, line, ""));
+    let cut = Outcome::of(&node.run(Vendor::Ours, User::Root, line, ""));
     assert_eq!(cut.status, Some(1));
     assert!(cut.stderr.contains("damaged at byte"), "{cut:?}");
 }

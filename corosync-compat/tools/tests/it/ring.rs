@@ -1,7 +1,7 @@
-//! Three nodes: members, links, votes, a node that goes, vetoes.
+//! Tests with three nodes: members, links, votes, and the loss of a node.
 
-use crate::node::{Node, User, VOTEQUORUM, Whose, configuration, three, until};
-use crate::same::{Did, same};
+use crate::node::{Node, User, VOTEQUORUM, Vendor, configuration, three, until};
+use crate::same::{Outcome, same};
 
 const ADDRESSES: [&str; 3] = ["10.88.0.1", "10.88.0.2", "10.88.0.3"];
 
@@ -15,15 +15,15 @@ fn ring(transport: &str) -> [Node; 3] {
     nodes
 }
 
-fn status(node: &Node) -> Did {
-    Did::of(&node.run(Whose::Debian, User::Root, "corosync-quorumtool", ""))
+fn status(node: &Node) -> Outcome {
+    Outcome::of(&node.run(Vendor::Debian, User::Root, "corosync-quorumtool", ""))
 }
 
 fn members(node: &Node) -> usize {
     status(node).stdout.lines().filter(|line| line.contains(" node")).count()
 }
 
-/// What shows state and changes nothing.
+/// The commands that only show state.
 const SHOWING: [&str; 12] = [
     "corosync-quorumtool",
     "corosync-quorumtool -l",
@@ -57,36 +57,37 @@ fn a_ring_over_udpu_is_shown_alike() {
     same(&nodes[0], "corosync-cfgtool -R");
 }
 
-/// Ours kills one node and shuts another down; the last one is left without
-/// quorum, and its state is shown alike.
+/// Systole's tool kills one node and shuts another down. Both tools then show the same state for
+/// the last node, which is inquorate.
 #[test]
 fn a_ring_over_knet_loses_its_quorum() {
     let mut nodes = ring("knet");
     until("the links are up", || {
-        let links = Did::of(&nodes[0].run(Whose::Debian, User::Root, "corosync-cfgtool -n", ""));
+        let links =
+            Outcome::of(&nodes[0].run(Vendor::Debian, User::Root, "corosync-cfgtool -n", ""));
         links.stdout.matches(" connected mtu").count() == 2
     });
     for line in SHOWING {
         assert_eq!(same(&nodes[0], line).status, Some(0), "{line}");
     }
-    let mut watchers = [Whose::Debian, Whose::Ours]
-        .map(|whose| nodes[0].spawn(whose, User::Root, "corosync-quorumtool -m"));
+    let mut watchers = [Vendor::Debian, Vendor::Ours]
+        .map(|vendor| nodes[0].spawn(vendor, User::Root, "corosync-quorumtool -m"));
     until("both monitors are connected to the quorum service", || {
         let stats =
-            Did::of(&nodes[0].run(Whose::Debian, User::Root, "corosync-cmapctl -m stats", ""));
+            Outcome::of(&nodes[0].run(Vendor::Debian, User::Root, "corosync-cmapctl -m stats", ""));
         let is_monitor = |line: &&str| line.contains(".service3.") && line.contains(".procname");
         stats.stdout.lines().filter(is_monitor).count() == 2
     });
-    let kill = Did::of(&nodes[0].run(Whose::Ours, User::Root, "corosync-cfgtool -k 3", ""));
+    let kill = Outcome::of(&nodes[0].run(Vendor::Ours, User::Root, "corosync-cfgtool -k 3", ""));
     assert_eq!((kill.stdout.as_str(), kill.status), ("Killing node 3\n", Some(0)));
-    nodes[2].await_end();
+    nodes[2].wait_for_exit();
     until("two members", || members(&nodes[0]) == 2);
     for line in SHOWING {
         same(&nodes[0], line);
     }
-    let stop = Did::of(&nodes[1].run(Whose::Ours, User::Root, "corosync-cfgtool -H", ""));
+    let stop = Outcome::of(&nodes[1].run(Vendor::Ours, User::Root, "corosync-cfgtool -H", ""));
     assert_eq!((stop.stderr.as_str(), stop.status), ("", Some(0)));
-    nodes[1].await_end();
+    nodes[1].wait_for_exit();
     until("one member", || members(&nodes[0]) == 1);
     let lonely = same(&nodes[0], "corosync-quorumtool");
     assert_eq!(lonely.status, Some(2), "{lonely:?}");
@@ -97,13 +98,13 @@ fn a_ring_over_knet_loses_its_quorum() {
     for watcher in &mut watchers {
         assert_eq!(watcher.try_wait().unwrap(), None, "a monitor goes on");
     }
-    nodes[0].run(Whose::Ours, User::Root, "corosync-cfgtool -H --force", "");
-    nodes[0].await_end();
+    nodes[0].run(Vendor::Ours, User::Root, "corosync-cfgtool -H --force", "");
+    nodes[0].wait_for_exit();
     let [theirs, ours] = watchers.map(|watcher| {
-        let did = Did::of(&watcher.wait_with_output().unwrap());
-        // The times at which the two saw a change.
-        let lines = did.stdout.lines().filter(|line| !line.starts_with("Date: "));
-        Did { stdout: lines.map(|line| format!("{line}\n")).collect(), ..did }
+        let outcome = Outcome::of(&watcher.wait_with_output().unwrap());
+        // The two tools observe each change at different times.
+        let lines = outcome.stdout.lines().filter(|line| !line.starts_with("Date: "));
+        Outcome { stdout: lines.map(|line| format!("{line}\n")).collect(), ..outcome }
     });
     assert_eq!(ours, theirs);
     assert!(ours.stdout.matches("Quorum information").count() >= 2, "{ours:?}");

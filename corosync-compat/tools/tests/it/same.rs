@@ -1,20 +1,20 @@
-//! The comparison: same output, same talk, same exit status.
+//! Checks that both implementations have the same stdout, stderr and exit status.
 
 use std::process::Output;
 
-use crate::node::{Node, User, Whose};
+use crate::node::{Node, User, Vendor};
 
-/// What a tool did, as text.
+/// A tool's output and exit status.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Did {
+pub(crate) struct Outcome {
     pub(crate) stdout: String,
     pub(crate) stderr: String,
     pub(crate) status: Option<i32>,
 }
 
-impl Did {
+impl Outcome {
     pub(crate) fn of(output: &Output) -> Self {
-        // Bytes that are no text stay distinguishable.
+        // Escape output that is not UTF-8, so that differences stay visible.
         let text = |bytes: &[u8]| {
             String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| bytes.escape_ascii().to_string())
         };
@@ -26,49 +26,49 @@ impl Did {
     }
 }
 
-/// Runs Debian's tool and ours, which must do the same; gives what they did.
+/// Runs Debian's tool and Systole's, checks that their results are equal, and returns the result.
 #[track_caller]
-pub(crate) fn same(node: &Node, line: &str) -> Did {
+pub(crate) fn same(node: &Node, line: &str) -> Outcome {
     same_as(node, User::Root, line, "")
 }
 
 /// As [`same`], as a user and with input.
 #[track_caller]
-pub(crate) fn same_as(node: &Node, user: User, line: &str, input: &str) -> Did {
-    let [theirs, ours] = [Whose::Debian, Whose::Ours]
-        .map(|whose| mask_date(Did::of(&node.run(whose, user, line, input))));
+pub(crate) fn same_as(node: &Node, user: User, line: &str, input: &str) -> Outcome {
+    let [theirs, ours] = [Vendor::Debian, Vendor::Ours]
+        .map(|vendor| mask_date(Outcome::of(&node.run(vendor, user, line, input))));
     assert_eq!(ours, theirs, "{line:?} by {user:?}");
     theirs
 }
 
-/// What Debian's tool does first and ours after it, where the first call changes
-/// what the second finds: `again` puts it back in between.
+/// Like [`same`], for a command that changes state. `reset` restores the state between the runs.
 #[track_caller]
-pub(crate) fn same_after(node: &Node, line: &str, again: impl Fn()) -> Did {
-    let theirs = mask_date(Did::of(&node.run(Whose::Debian, User::Root, line, "")));
-    again();
-    let ours = mask_date(Did::of(&node.run(Whose::Ours, User::Root, line, "")));
+pub(crate) fn same_after(node: &Node, line: &str, reset: impl Fn()) -> Outcome {
+    let theirs = mask_date(Outcome::of(&node.run(Vendor::Debian, User::Root, line, "")));
+    reset();
+    let ours = mask_date(Outcome::of(&node.run(Vendor::Ours, User::Root, line, "")));
     assert_eq!(ours, theirs, "{line:?}");
     theirs
 }
 
-/// The time of the call: two calls may fall into two seconds.
-fn mask_date(mut did: Did) -> Did {
-    let lines = did.stdout.split_inclusive('\n').map(|line| match line.strip_prefix("Date: ") {
-        Some(date) => format!("Date: {}\n", shape(date.trim_end())),
-        None => line.to_owned(),
-    });
-    did.stdout = lines.collect();
-    did
+/// Masks the date, because the two runs may fall in different seconds.
+fn mask_date(mut outcome: Outcome) -> Outcome {
+    let lines =
+        outcome.stdout.split_inclusive('\n').map(|line| match line.strip_prefix("Date: ") {
+            Some(date) => format!("Date: {}\n", shape(date.trim_end())),
+            None => line.to_owned(),
+        });
+    outcome.stdout = lines.collect();
+    outcome
 }
 
-/// Letters and digits as such: the form of a date without its content.
+/// Replaces each digit with 9 and each letter with a, which keeps only the date's format.
 fn shape(date: &str) -> String {
     let kind = |c: char| match c {
         c if c.is_ascii_digit() => '9',
         c if c.is_ascii_alphabetic() => 'a',
         c => c,
     };
-    // A day of one digit has a blank in front, and so has one of two.
+    // Days are padded to two columns, so the format does not depend on the day.
     date.chars().map(kind).collect()
 }

@@ -1,4 +1,4 @@
-//! Doing what a file says.
+//! `corosync-cmapctl -p`: applies the lines of a file.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
@@ -7,19 +7,20 @@ use std::path::Path;
 
 use corosync_client::Cmap;
 
-use super::{about, delete_prefix, fail, set};
-use crate::output::{Exit, say, system_text};
+use super::{delete_prefix, key_error, set};
+use crate::output::{Exit, eprint, fail, system_text};
 
-/// A longer line is taken for several, as the reference does.
-const LINE_MAX: u64 = 1023;
+/// Like upstream, the tool treats a longer line as several lines.
+const MAX_LINE_LEN: u64 = 1023;
 
-/// What a line asks for.
+/// A parsed line.
 #[derive(Debug, PartialEq, Eq)]
-enum Order<'a> {
+enum Directive<'a> {
     Nothing,
     Delete(&'a [u8]),
     DeletePrefix(&'a [u8]),
-    /// Type and value are missing if the line is too short, the key if it is blank.
+    /// The key, and the type with the value. The key is missing if the line is blank, and the
+    /// others are if it has too few words.
     Set(Option<&'a [u8]>, Option<(&'a [u8], &'a [u8])>),
 }
 
@@ -32,45 +33,47 @@ pub(super) fn load(cmap: &mut Cmap, name: &[u8]) -> Result<(), Exit> {
     let mut line = Vec::new();
     loop {
         line.clear();
-        match lines.by_ref().take(LINE_MAX).read_until(b'\n', &mut line) {
+        match lines.by_ref().take(MAX_LINE_LEN).read_until(b'\n', &mut line) {
             Ok(0) => return Ok(()),
-            Ok(_) => obey(cmap, &parse(&line))?,
+            Ok(_) => apply(cmap, &parse(&line))?,
             Err(e) => return Err(fail(format!("Could not read file: {}\n", system_text(&e)))),
         }
     }
 }
 
-fn obey(cmap: &mut Cmap, order: &Order<'_>) -> Result<(), Exit> {
-    match order {
-        Order::Nothing => Ok(()),
-        Order::Delete(key) => {
+fn apply(cmap: &mut Cmap, directive: &Directive<'_>) -> Result<(), Exit> {
+    match directive {
+        Directive::Nothing => Ok(()),
+        Directive::Delete(key) => {
             if let Err(e) = cmap.delete(key) {
-                say(about("Can't delete key ", key, e));
+                eprint(key_error("Can't delete key ", key, e));
             }
             Ok(())
         }
-        Order::DeletePrefix(prefix) => delete_prefix(cmap, prefix),
-        Order::Set(Some(key), Some((kind, value))) => set::set(cmap, key, kind, value),
-        Order::Set(key, _) => {
+        Directive::DeletePrefix(prefix) => delete_prefix(cmap, prefix),
+        Directive::Set(Some(key), Some((type_name, value))) => {
+            set::set(cmap, key, type_name, value)
+        }
+        Directive::Set(key, _) => {
             let key = key.unwrap_or(b"(null)");
             Err(fail([b"Both type and value for key ", key, b" are required\n"].concat()))
         }
     }
 }
 
-fn parse(line: &[u8]) -> Order<'_> {
+fn parse(line: &[u8]) -> Directive<'_> {
     let start = line.iter().position(|b| !matches!(b, b' ' | b'\t')).unwrap_or(line.len());
     let line = &line[start..];
     if matches!(line.first(), Some(b'#' | b'\n')) {
-        return Order::Nothing;
+        return Directive::Nothing;
     }
-    // Only blanks and ends of lines part words: a tab belongs to one.
+    // Only spaces and newlines separate words. A tab is part of a word.
     let mut words = line.split(|b| matches!(b, b' ' | b'\n')).filter(|word| !word.is_empty());
     let key = words.next();
     match key {
-        Some([b'^', b'^', prefix @ ..]) => Order::DeletePrefix(prefix),
-        Some([b'^', key @ ..]) => Order::Delete(key),
-        _ => Order::Set(key, words.next().zip(words.next())),
+        Some([b'^', b'^', prefix @ ..]) => Directive::DeletePrefix(prefix),
+        Some([b'^', key @ ..]) => Directive::Delete(key),
+        _ => Directive::Set(key, words.next().zip(words.next())),
     }
 }
 
@@ -80,14 +83,14 @@ mod tests {
 
     #[test]
     fn lines_say_what_to_do() {
-        assert_eq!(parse(b"  # a comment\n"), Order::Nothing);
-        assert_eq!(parse(b" \t\n"), Order::Nothing);
-        assert_eq!(parse(b"^a.b rest\n"), Order::Delete(b"a.b"));
-        assert_eq!(parse(b"^^a.\n"), Order::DeletePrefix(b"a."));
-        let set = Order::Set(Some(b"a.b"), Some((b"u8", b"1")));
+        assert_eq!(parse(b"  # a comment\n"), Directive::Nothing);
+        assert_eq!(parse(b" \t\n"), Directive::Nothing);
+        assert_eq!(parse(b"^a.b rest\n"), Directive::Delete(b"a.b"));
+        assert_eq!(parse(b"^^a.\n"), Directive::DeletePrefix(b"a."));
+        let set = Directive::Set(Some(b"a.b"), Some((b"u8", b"1")));
         assert_eq!(parse(b" a.b  u8 1 more\n"), set);
-        assert_eq!(parse(b"a.b u8\n"), Order::Set(Some(b"a.b"), None));
-        assert_eq!(parse(b"a.b\tu8 1"), Order::Set(Some(b"a.b\tu8"), None));
-        assert_eq!(parse(b"  "), Order::Set(None, None));
+        assert_eq!(parse(b"a.b u8\n"), Directive::Set(Some(b"a.b"), None));
+        assert_eq!(parse(b"a.b\tu8 1"), Directive::Set(Some(b"a.b\tu8"), None));
+        assert_eq!(parse(b"  "), Directive::Set(None, None));
     }
 }

@@ -1,4 +1,4 @@
-//! Telling of changes until somebody types `q`.
+//! Prints the changes of tracked keys until the user enters `q`.
 
 use std::io::{self, BufRead};
 use std::os::fd::AsFd;
@@ -7,12 +7,11 @@ use std::time::Duration;
 use corosync_client::{Change, Cmap, CsError, Track};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
-use super::fail;
 use super::render::{self, Style};
-use crate::output::{Exit, flush, print, say};
+use crate::output::{Exit, eprint, fail, flush, print};
 
-/// A connection that hung up says so within this time.
-const GOODBYE: Duration = Duration::from_secs(1);
+/// After a hangup, the connection reports its error within this time.
+const HANGUP_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) fn track(
     style: Style,
@@ -27,35 +26,35 @@ pub(super) fn track(
     print("Type \"q\" to finish\n");
     let mut input_is_open = true;
     loop {
-        // Whoever watches shall see it now.
+        // Show each change at once, even if stdout is a pipe.
         if flush().is_err() {
             return Ok(());
         }
         let (service, input) = wait(cmap, input_is_open);
-        let is_over = input.contains(PollFlags::POLLIN) && is_end();
+        let quits = input.contains(PollFlags::POLLIN) && wants_to_quit();
         if !input.is_empty() && !input.contains(PollFlags::POLLIN) {
             input_is_open = false;
         }
-        // What happened before the end was typed is told all the same.
+        // Print the changes that have arrived, even if the user has just quit.
         if !service.is_empty()
-            && let Err(e) = tell(style, cmap, service)
+            && let Err(e) = print_changes(style, cmap, service)
         {
-            say(format!("Dispatch error {e}\n"));
+            eprint(format!("Dispatch error {e}\n"));
             return Ok(());
         }
-        if is_over {
+        if quits {
             return Ok(());
         }
     }
 }
 
-/// What happened at the service and at standard input.
+/// Waits, and returns the poll events of the connection and of stdin.
 fn wait(cmap: &Cmap, with_input: bool) -> (PollFlags, PollFlags) {
     let stdin = io::stdin();
     let mut fds =
         [PollFd::new(cmap.fd(), PollFlags::POLLIN), PollFd::new(stdin.as_fd(), PollFlags::POLLIN)];
     let watched = if with_input { &mut fds[..] } else { &mut fds[..1] };
-    // An interrupted wait is one in which nothing happened.
+    // An interrupted poll returns no events.
     let _ = poll(watched, PollTimeout::NONE);
     let flags = |at: usize| match watched.get(at).and_then(PollFd::revents) {
         Some(flags) => flags,
@@ -64,26 +63,26 @@ fn wait(cmap: &Cmap, with_input: bool) -> (PollFlags, PollFlags) {
     (flags(0), flags(1))
 }
 
-/// Whether the line that was typed ends the command; the end of input does.
-fn is_end() -> bool {
+/// Reads from stdin, and returns whether the user has entered `q` or the input has ended.
+fn wants_to_quit() -> bool {
     let mut stdin = io::stdin().lock();
     let Ok(typed) = stdin.fill_buf().map(<[u8]>::to_vec) else { return true };
     stdin.consume(typed.len());
     typed.is_empty() || typed.split(|b| *b == b'\n').any(|line| line.first() == Some(&b'q'))
 }
 
-fn tell(style: Style, cmap: &mut Cmap, happened: PollFlags) -> Result<(), CsError> {
+fn print_changes(style: Style, cmap: &mut Cmap, events: PollFlags) -> Result<(), CsError> {
     while let Some(change) = cmap.next_change(Some(Duration::ZERO))? {
-        let (what, key, value) = match change {
+        let (label, key, value) = match change {
             Change::Created(key, value) => ("create> ", key, value),
             Change::Deleted(key, value) => ("delete> ", key, value),
             Change::Modified(key, value) => ("modify> ", key, value),
         };
-        print(what);
+        print(label);
         print(render::line(style, &key, &value));
     }
-    if happened.intersects(PollFlags::POLLHUP | PollFlags::POLLERR) {
-        cmap.next_change(Some(GOODBYE))?;
+    if events.intersects(PollFlags::POLLHUP | PollFlags::POLLERR) {
+        cmap.next_change(Some(HANGUP_TIMEOUT))?;
     }
     Ok(())
 }

@@ -1,15 +1,15 @@
-//! What a node is called.
+//! Chooses the name under which a node is listed.
 
 use corosync_client::{Cfg, Cmap, Lookup, host_name};
 
 use super::Style;
-use crate::output::say;
+use crate::output::eprint;
 
-/// A configured name is cut to this many bytes.
-const NAME_MAX: usize = 254;
+/// A configured name is truncated to this many bytes.
+const MAX_NAME_LEN: usize = 254;
 
-/// The configured name of a node, else the name or number of its address; with
-/// all addresses, those of the other links after it.
+/// Returns the node's configured name, or else the host name or numeric form of its first address.
+/// With `-a`, the addresses of the other links follow.
 pub(super) fn name(style: &Style, cmap: &mut Cmap, cfg: &mut Cfg, node: u32) -> Vec<u8> {
     let configured = match style.lookup {
         Lookup::Name => configured_name(cmap, node),
@@ -18,7 +18,7 @@ pub(super) fn name(style: &Style, cmap: &mut Cmap, cfg: &mut Cfg, node: u32) -> 
     let addresses = match cfg.addresses(node) {
         Ok(addresses) => addresses,
         Err(e) => {
-            say(format!("Unable to get node address for nodeid {node}: {e}\n"));
+            eprint(format!("Unable to get node address for nodeid {node}: {e}\n"));
             return Vec::new();
         }
     };
@@ -43,7 +43,7 @@ fn configured_name(cmap: &mut Cmap, node: u32) -> Option<Vec<u8>> {
         }
         let key = [b"nodelist.node.", position, b".name"].concat();
         if let Ok(mut name) = cmap.get_text(&key) {
-            name.truncate(NAME_MAX);
+            name.truncate(MAX_NAME_LEN);
             return Some(name).filter(|name| !name.is_empty());
         }
     }

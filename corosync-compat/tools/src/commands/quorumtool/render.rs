@@ -1,24 +1,24 @@
-//! Quorum, votes and members as text.
+//! Formats the three sections of the output: quorum, votes and members.
 
-use corosync_client::{Flags, LocalTime, NodeInfo, View};
+use corosync_client::{InfoFlags, LocalTime, NodeInfo, QuorumStatus};
 use pcmk_types::time::{month_abbreviation, weekday_abbreviation};
 
 use super::Style;
 
-/// What stands at the top.
-pub(super) struct Status<'a> {
+/// The data of the section "Quorum information".
+pub(super) struct Header<'a> {
     pub(super) time: Option<LocalTime>,
     pub(super) provider: &'a [u8],
     pub(super) local: u32,
-    /// Of the ring; known with votequorum only.
+    /// The ring's representative, which is known only with votequorum.
     pub(super) representative: Option<u32>,
-    pub(super) view: &'a View,
+    pub(super) view: &'a QuorumStatus,
 }
 
-/// A line of the list of members.
+/// A row of the membership table.
 pub(super) struct Member {
     pub(super) node: u32,
-    /// With votequorum only.
+    /// Present only with votequorum.
     pub(super) info: Option<NodeInfo>,
     pub(super) name: Vec<u8>,
 }
@@ -29,8 +29,8 @@ impl Member {
     }
 }
 
-pub(super) fn status(style: &Style, status: &Status<'_>) -> Vec<u8> {
-    let View { quorate, ring_seq, members } = status.view;
+pub(super) fn status(style: &Style, status: &Header<'_>) -> Vec<u8> {
+    let QuorumStatus { quorate, ring_seq, members } = status.view;
     let mut text = String::from("Quorum information\n------------------\n");
     text += &format!("Date:             {}\n", status.time.map(date).unwrap_or_default());
     let mut out = text.into_bytes();
@@ -54,7 +54,7 @@ pub(super) fn status(style: &Style, status: &Status<'_>) -> Vec<u8> {
     out
 }
 
-/// As ctime(3) writes it.
+/// Formats a time as ctime(3) does.
 fn date(time: LocalTime) -> String {
     let LocalTime { weekday, month, day, hour, minute, second, year } = time;
     let weekday = weekday_abbreviation(weekday.into());
@@ -63,17 +63,17 @@ fn date(time: LocalTime) -> String {
 }
 
 pub(super) fn votes(info: &NodeInfo) -> String {
-    const FLAGS: [(Flags, &str); 7] = [
-        (Flags::TWO_NODE, "2Node "),
-        (Flags::QUORATE, "Quorate "),
-        (Flags::WAIT_FOR_ALL, "WaitForAll "),
-        (Flags::LAST_MAN_STANDING, "LastManStanding "),
-        (Flags::AUTO_TIE_BREAKER, "AutoTieBreaker "),
-        (Flags::ALLOW_DOWNSCALE, "AllowDownscale "),
-        (Flags::DEVICE_REGISTERED, "Qdevice "),
+    const FLAGS: [(InfoFlags, &str); 7] = [
+        (InfoFlags::TWO_NODE, "2Node "),
+        (InfoFlags::QUORATE, "Quorate "),
+        (InfoFlags::WAIT_FOR_ALL, "WaitForAll "),
+        (InfoFlags::LAST_MAN_STANDING, "LastManStanding "),
+        (InfoFlags::AUTO_TIE_BREAKER, "AutoTieBreaker "),
+        (InfoFlags::ALLOW_DOWNSCALE, "AllowDownscale "),
+        (InfoFlags::DEVICE_REGISTERED, "Qdevice "),
     ];
-    let blocked = if info.flags.has(Flags::QUORATE) { " " } else { "Activity blocked" };
-    let set = FLAGS.iter().filter(|(flag, _)| info.flags.has(*flag));
+    let blocked = if info.flags.contains(InfoFlags::QUORATE) { " " } else { "Activity blocked" };
+    let set = FLAGS.iter().filter(|(flag, _)| info.flags.contains(*flag));
     let flags: String = set.map(|(_, name)| *name).collect();
     let NodeInfo { expected_votes, highest_expected, total_votes, quorum, .. } = info;
     format!(
@@ -84,21 +84,21 @@ pub(super) fn votes(info: &NodeInfo) -> String {
     )
 }
 
-/// The list of members.
-pub(super) struct List<'a> {
+/// The data of the section "Membership information".
+pub(super) struct MemberList<'a> {
     /// In the order to print.
     pub(super) members: &'a [Member],
-    /// What the line of the device is taken from.
+    /// The node information from which the quorum device's row is taken.
     pub(super) device: Option<&'a NodeInfo>,
-    /// The node that we are on.
+    /// The local node ID.
     pub(super) local: u32,
     /// Whether votequorum is the provider.
     pub(super) has_votes: bool,
 }
 
-pub(super) fn members(style: &Style, list: &List<'_>) -> Vec<u8> {
-    let List { members, device, local, has_votes } = *list;
-    let is_registered = |info: &NodeInfo| info.flags.has(Flags::DEVICE_REGISTERED);
+pub(super) fn members(style: &Style, list: &MemberList<'_>) -> Vec<u8> {
+    let MemberList { members, device, local, has_votes } = *list;
+    let is_registered = |info: &NodeInfo| info.flags.contains(InfoFlags::DEVICE_REGISTERED);
     let with_device = members.iter().filter_map(|m| m.info.as_ref()).any(is_registered);
     let with_column = with_device || style.always_devices;
     let mut out = b"\nMembership information\n----------------------\n".to_vec();
@@ -120,13 +120,14 @@ pub(super) fn members(style: &Style, list: &List<'_>) -> Vec<u8> {
     }
     let own = members.iter().find(|m| m.node == local).and_then(|m| m.info.as_ref());
     if let Some(device) = device.filter(|_| with_device) {
-        let counts = own.is_some_and(|own| own.flags.has(Flags::DEVICE_CAST_VOTE));
+        let counts = own.is_some_and(|own| own.flags.contains(InfoFlags::DEVICE_CAST_VOTE));
         out.extend_from_slice(&device_line(style, device, counts));
     }
     out
 }
 
-/// The line of the device itself; its votes are shown apart while they do not count.
+/// The quorum device's row. While its votes do not count, the row shows 0 and has them in
+/// parentheses.
 fn device_line(style: &Style, device: &NodeInfo, counts: bool) -> Vec<u8> {
     let votes = device.device_votes;
     let shown = if counts { votes } else { 0 };
@@ -135,19 +136,21 @@ fn device_line(style: &Style, device: &NodeInfo, counts: bool) -> Vec<u8> {
     [start.as_bytes(), &device.device_name, end.as_bytes()].concat()
 }
 
-/// Alive or not, voting or not, master wins or not; or not registered.
-fn device_state(flags: Flags) -> String {
-    if !flags.has(Flags::DEVICE_REGISTERED) {
+/// The Qdevice column: A for alive, V for voting and MW for master wins, each negated with N. NR
+/// means not registered.
+fn device_state(flags: InfoFlags) -> String {
+    if !flags.contains(InfoFlags::DEVICE_REGISTERED) {
         return "NR".into();
     }
-    let pick = |flag, yes: &'static str, no: &'static str| if flags.has(flag) { yes } else { no };
+    let pick =
+        |flag, yes: &'static str, no: &'static str| if flags.contains(flag) { yes } else { no };
     let text = [
-        pick(Flags::DEVICE_ALIVE, "A", "NA"),
-        pick(Flags::DEVICE_CAST_VOTE, "V", "NV"),
-        pick(Flags::DEVICE_MASTER_WINS, "MW", "NMW"),
+        pick(InfoFlags::DEVICE_ALIVE, "A", "NA"),
+        pick(InfoFlags::DEVICE_CAST_VOTE, "V", "NV"),
+        pick(InfoFlags::DEVICE_MASTER_WINS, "MW", "NMW"),
     ]
     .join(",");
-    // The reference's buffer has room for nine characters.
+    // Upstream's buffer holds only nine characters.
     text.chars().take(9).collect()
 }
 

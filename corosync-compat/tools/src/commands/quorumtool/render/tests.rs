@@ -1,5 +1,5 @@
 use super::*;
-use crate::commands::quorumtool::Order;
+use crate::commands::quorumtool::SortOrder;
 use corosync_client::Lookup;
 
 fn style() -> Style {
@@ -8,7 +8,7 @@ fn style() -> Style {
         lookup: Lookup::Name,
         all_addresses: false,
         always_devices: false,
-        order: Order::Ring,
+        order: SortOrder::Ring,
     }
 }
 
@@ -18,14 +18,14 @@ fn text(bytes: Vec<u8>) -> String {
 
 fn listed(style: &Style, list: &[Member], local: u32) -> String {
     let device = list[0].info.as_ref();
-    text(members(style, &List { members: list, device, local, has_votes: true }))
+    text(members(style, &MemberList { members: list, device, local, has_votes: true }))
 }
 
 fn member(node: u32, flags: u32) -> Member {
     let info = NodeInfo {
-        node,
+        node_id: node,
         votes: 1,
-        flags: Flags(flags),
+        flags: InfoFlags::from_bits_retain(flags),
         device_votes: 2,
         device_name: b"Qdevice".to_vec(),
         ..NodeInfo::default()
@@ -42,9 +42,9 @@ fn dates_are_those_of_ctime() {
 
 #[test]
 fn without_a_provider_the_ring_is_a_number() {
-    let view = View { quorate: true, ring_seq: 0x1f, members: vec![1, 2] };
+    let view = QuorumStatus { quorate: true, ring_seq: 0x1f, members: vec![1, 2] };
     let status_of = |representative, hexadecimal| {
-        let top = Status { time: None, provider: b"x", local: 10, representative, view: &view };
+        let top = Header { time: None, provider: b"x", local: 10, representative, view: &view };
         text(status(&Style { hexadecimal, ..style() }, &top))
     };
     let free = status_of(None, false);
@@ -57,7 +57,7 @@ fn without_a_provider_the_ring_is_a_number() {
 fn activity_is_blocked_without_quorum() {
     let blocked = votes(&NodeInfo { quorum: 2, ..NodeInfo::default() });
     assert!(blocked.ends_with("Quorum:           2 Activity blocked\nFlags:            \n"));
-    let flags = Flags(1 | 2 | 4 | 8 | 16 | 32 | 64);
+    let flags = InfoFlags::from_bits_retain(1 | 2 | 4 | 8 | 16 | 32 | 64);
     let all = votes(&NodeInfo { flags, ..NodeInfo::default() });
     assert!(all.ends_with(
         "Flags:            2Node Quorate WaitForAll LastManStanding AutoTieBreaker \
