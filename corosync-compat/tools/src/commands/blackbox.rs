@@ -8,7 +8,7 @@ use std::time::SystemTime;
 
 use cli_help::{Opt, section};
 use corosync_client::{Cmap, Value};
-use host::replay::{describe, read, segments, show_time};
+use recorder::replay::{describe, read, segments, show_time};
 
 use crate::getopt::{Found, Options};
 use crate::output::{Exit, eprint, flush, print};

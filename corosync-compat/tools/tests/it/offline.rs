@@ -147,7 +147,7 @@ fn without_a_recording_the_blackbox_says_so() {
 
 #[test]
 fn the_blackbox_prints_what_was_recorded_and_names_damage() {
-    use host::recorder::format::{End, Header, Kind, MAGIC, encode};
+    use recorder::format::{End, Header, Kind, MAGIC, encode};
     let node = Node::new();
     let mut bytes = MAGIC.to_vec();
     let daemon = "corosync".to_owned();

@@ -13,27 +13,23 @@ use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 
+use corosync_proto::cpg::zero_copy::{self, BODY_HEADER_LEN, BODY_OFFSET, HANDLE_OFFSET};
+use corosync_proto::cpg::{MAX_FRAGMENT_LEN, RequestId};
+use corosync_proto::{Status, error_reply};
 use host::{Filtered, RequestFilter};
 use nix::fcntl::OFlag;
 use nix::sys::resource::{Resource, getrlimit};
-use sansio::edge::{Channel, Conn, Credentials, Frame, Level};
+use sansio::edge::{Conn, Credentials, Frame, Level};
 
-const ALLOC: i32 = 9;
-const FREE: i32 = 10;
-const EXECUTE: i32 = 11;
+const ALLOC: i32 = RequestId::ZeroCopyAlloc.code();
+const FREE: i32 = RequestId::ZeroCopyFree.code();
+const EXECUTE: i32 = RequestId::ZeroCopyMcast.code();
 
 /// libcpg appends the six letters or digits of `mkstemp`.
 const PATH_PREFIX: &str = "/dev/shm/corosync_zerocopy-";
-/// The handle is a `uint64_t` after an `int`.
-const HANDLE_OFFSET: u64 = align_of::<u64>() as u64;
-/// The offset from which the file has the layout of an ordinary multicast request's body.
-const BODY_OFFSET: u64 = HANDLE_OFFSET + 8 + 16;
-/// The length of that body's header, and the offset of the message length in it.
-const BODY_HEADER_LEN: usize = 24;
-const LENGTH_OFFSET: usize = 16;
 
 /// The largest message that libcpg itself sends in one piece.
-const MAX_MESSAGE_BYTES: usize = (1 << 20) - 1024;
+const MAX_MESSAGE_BYTES: usize = MAX_FRAGMENT_LEN;
 const MAX_BUFFERS_PER_CONNECTION: usize = 1024;
 const MAX_BYTES_PER_CONNECTION: u64 = 2 << 30;
 const MAX_BUFFERS: usize = 4096;
@@ -69,8 +65,8 @@ impl RequestFilter for ZeroCopy {
             return Filtered::Forward(frame);
         }
         let outcome = match frame.id {
-            ALLOC => self.alloc(conn, &frame.body).map(|()| answer(CS_OK)),
-            FREE => self.free(conn, &frame.body).map(|()| answer(CS_OK)),
+            ALLOC => self.alloc(conn, &frame.body).map(|()| answer(Status::Ok)),
+            FREE => self.free(conn, &frame.body).map(|()| answer(Status::Ok)),
             _ => self
                 .copy_message(conn, &frame.body)
                 .map(|body| Filtered::Forward(Frame { body, ..frame })),
@@ -113,20 +109,20 @@ impl ZeroCopy {
 
     fn free(&mut self, conn: Conn, request: &[u8]) -> Result<(), BufferError> {
         let client = self.clients.get_mut(&conn).ok_or(BufferError::UnknownBuffer)?;
-        let handle = bytes_at(request, 8).map(u64::from_ne_bytes);
+        let handle = zero_copy::free_handle(request);
         let buffer = handle.and_then(|handle| client.buffers.remove(&handle));
         buffer.map(drop).ok_or(BufferError::UnknownBuffer)
     }
 
     /// Returns the body of an ordinary multicast request.
     fn copy_message(&self, conn: Conn, request: &[u8]) -> Result<Vec<u8>, BufferError> {
-        let handle = bytes_at(request, 0).map(u64::from_ne_bytes);
+        let handle = zero_copy::mcast_handle(request);
         let buffer = handle.and_then(|handle| self.clients.get(&conn)?.buffers.get(&handle));
         let file = &buffer.ok_or(BufferError::UnknownBuffer)?.file;
         let mut body = vec![0; BODY_HEADER_LEN];
         file.read_exact_at(&mut body, BODY_OFFSET)?;
         // The length is read once, from the copy, so the client cannot change it after the check.
-        let len = bytes_at(&body, LENGTH_OFFSET).map(u32::from_ne_bytes);
+        let len = zero_copy::payload_len(&body);
         let len = len.and_then(|len| usize::try_from(len).ok());
         let len = len.filter(|len| *len <= MAX_MESSAGE_BYTES).ok_or(BufferError::TooLong)?;
         body.resize(BODY_HEADER_LEN + len, 0);
@@ -154,7 +150,7 @@ fn total_limit() -> usize {
 
 /// Accepts only the names that libcpg makes, so a request cannot reach any other file.
 fn buffer_path(request: &[u8]) -> Option<&str> {
-    let path = request.get(8..)?.split(|byte| *byte == 0).next()?;
+    let path = zero_copy::alloc_path(request)?;
     let path = std::str::from_utf8(path).ok()?;
     let suffix = path.strip_prefix(PATH_PREFIX)?;
     (suffix.len() == 6 && suffix.bytes().all(|byte| byte.is_ascii_alphanumeric())).then_some(path)
@@ -173,20 +169,9 @@ fn take_file(path: &str, uid: u32) -> Result<Buffer, BufferError> {
     Ok(Buffer { file, len: metadata.len() })
 }
 
-fn bytes_at<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
-    bytes.get(at..)?.first_chunk().copied()
+fn answer(status: Status) -> Filtered {
+    Filtered::Answer(error_reply(status))
 }
-
-fn answer(status: i32) -> Filtered {
-    Filtered::Answer(Frame { channel: Channel::Response, id: 0, error: status, body: Vec::new() })
-}
-
-const CS_OK: i32 = 1;
-const CS_ERR_INVALID_PARAM: i32 = 7;
-const CS_ERR_BAD_HANDLE: i32 = 9;
-const CS_ERR_ACCESS: i32 = 11;
-const CS_ERR_NO_RESOURCES: i32 = 18;
-const CS_ERR_TOO_BIG: i32 = 26;
 
 /// Why a zero-copy request is refused.
 #[derive(Debug, thiserror::Error)]
@@ -212,14 +197,14 @@ enum BufferError {
 }
 
 impl BufferError {
-    fn status(&self) -> i32 {
+    fn status(&self) -> Status {
         match self {
-            Self::BadPath | Self::Truncated | Self::File(_) => CS_ERR_INVALID_PARAM,
-            Self::NotOwnFile => CS_ERR_ACCESS,
-            Self::UnknownBuffer => CS_ERR_BAD_HANDLE,
-            Self::TooLong => CS_ERR_TOO_BIG,
+            Self::BadPath | Self::Truncated | Self::File(_) => Status::InvalidParam,
+            Self::NotOwnFile => Status::Access,
+            Self::UnknownBuffer => Status::BadHandle,
+            Self::TooLong => Status::TooBig,
             Self::TooManyBuffers | Self::TooManyBytes | Self::TooManyInTotal(_) => {
-                CS_ERR_NO_RESOURCES
+                Status::NoResources
             }
         }
     }

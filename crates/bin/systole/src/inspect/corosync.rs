@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use corosync_client::{Cfg, Cmap, CsError, Flags, Map, Quorum, Value, Votequorum};
+use corosync_client::{Cfg, Cmap, CsError, InfoFlags, Map, Quorum, Value, Votequorum};
 use inspect::dashboard::{LinkSample, RingSample};
 
 use super::InspectError;
@@ -63,7 +63,7 @@ impl CorosyncClient {
         let mut links = Vec::new();
         for node_id in self.node_names().into_keys().filter(|node| *node != local) {
             let statuses =
-                self.cfg.node_status(node_id).map(|status| status.links).unwrap_or_default();
+                self.cfg.node_status(node_id).map(|reply| reply.status.links).unwrap_or_default();
             for (link, status) in statuses.iter().enumerate().filter(|(_, status)| status.enabled) {
                 let latency_us =
                     self.statistic(&format!("knet.node{node_id}.link{link}.latency_ave"));
@@ -77,7 +77,7 @@ impl CorosyncClient {
             }
         }
         Ok(RingSample {
-            quorate: votes.flags.has(Flags::QUORATE),
+            quorate: votes.flags.contains(InfoFlags::QUORATE),
             votes: votes.total_votes,
             expected_votes: votes.highest_expected,
             quorum_votes: votes.quorum,

@@ -8,10 +8,10 @@ use corosync_conf::{Config, Keys};
 use corosync_proto::{MapValue, View};
 use sansio::cluster::Node;
 use sansio::edge::{Conn, Frame, Who};
-use services::cmap::service::{Output as CmapOutput, Service};
+use services::cmap::service::{CmapService, Output as CmapOutput};
 use services::cmap::stats::Stats;
 use services::cmap::sync::{self, Message, Verdict, VersionCheck};
-use services::cmap::{Event, Notice, PREFIX, Store, Tracker, Value, access};
+use services::cmap::{Event, Notice, Store, TrackFlags, Tracker, Value, access};
 
 const CANCEL_WAIT_FOR_ALL: &str = "quorum.cancel_wait_for_all";
 const FORCE_GATHER: &str = "runtime.force_gather";
@@ -36,7 +36,7 @@ const SERVICES: [(u16, &str, u16); 8] = [
 #[derive(Clone, Debug)]
 pub(crate) struct ConfigMap {
     store: Store,
-    service: Service,
+    service: CmapService,
     clients: BTreeSet<Conn>,
     /// Compares `totem.config_version` with that of the other members.
     version_check: VersionCheck,
@@ -94,7 +94,7 @@ impl ConfigMap {
         let mut this = Self {
             trackers: Trackers::new(&mut store),
             store,
-            service: Service::new(),
+            service: CmapService::new(),
             clients: BTreeSet::new(),
             version_check: VersionCheck::new(),
             counter_keys: BTreeMap::new(),
@@ -341,8 +341,9 @@ impl ConfigMap {
 
 impl Trackers {
     fn new(store: &mut Store) -> Self {
-        const SET: i32 = Event::Add as i32 | Event::Modify as i32;
-        const ANY: i32 = SET | Event::Delete as i32;
+        const SET: TrackFlags = TrackFlags::ADD.union(TrackFlags::MODIFY);
+        const ANY: TrackFlags = TrackFlags::ALL_EVENTS;
+        const PREFIX: TrackFlags = TrackFlags::PREFIX;
         let mut track = |key: &str, events| store.track(Some(key), events).expect("known flags");
         Self {
             uidgid: track("uidgid.", ANY | PREFIX),

@@ -15,7 +15,7 @@ pub struct Setup {
     pub reading: Reading,
     /// The contents of the ring ID file, if it exists.
     pub stored_ring_id: Option<Vec<u8>>,
-    /// The contents of [`services::votequorum::FILE`], if it exists.
+    /// The contents of [`services::votequorum::TRACKING_FILE`], if it exists.
     pub stored_votes: Option<Vec<u8>>,
     /// Whether Pacemaker has not run on this node since it booted.
     pub has_run_no_resource_manager: bool,
@@ -35,7 +35,7 @@ pub fn ring_id_file(node: Node) -> String {
 }
 
 /// The name of the file for [`Setup::stored_votes`].
-pub const VOTES_FILE: &str = services::votequorum::FILE;
+pub const VOTES_FILE: &str = services::votequorum::TRACKING_FILE;
 
 impl Setup {
     /// Encodes the setup for a recording. An inline `totem.key` is replaced by a dummy of the same

@@ -52,7 +52,7 @@ pub enum StartError {
     Config(#[from] ConfigError),
     /// Votequorum refuses its settings.
     #[error("{0}")]
-    Quorum(Box<dyn std::error::Error + Send + Sync>),
+    Quorum(services::votequorum::ConfigError),
 }
 
 /// The corosync daemon.
@@ -95,7 +95,7 @@ impl Membership {
             has_run_no_resource_manager: setup.has_run_no_resource_manager,
             shown_addresses: translate::address_texts(&config),
         };
-        let services = Services::new(me, services).map_err(|it| StartError::Quorum(it.into()))?;
+        let services = Services::new(me, services).map_err(StartError::Quorum)?;
         let transport = Transport::new(now, &config, setup.seed);
         let is_over_knet = transport.knet().is_some();
         let totem = Totem::new(

@@ -137,7 +137,7 @@ impl Operation {
 /// The bits of `cib_callopt`, as in Pacemaker's `crm/cib/cib_types.h`. Unknown bits are kept,
 /// because replies and forwarded requests must carry them unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct CallOptions(pub u32);
+pub struct CallOptions(u32);
 
 bitflags! {
     impl CallOptions: u32 {

@@ -145,7 +145,7 @@ impl Membership<'_> {
     pub(crate) fn arm_node_pending(&mut self) {
         let (timeout, now) = (self.options.node_pending_timeout, self.rt.now().wall);
         let remaining = self.nodes.iter().filter_map(|peer| {
-            let since = peer.when_member.filter(|_| !peer.processes.has(Processes::CPG))?;
+            let since = peer.when_member.filter(|_| !peer.processes.contains(Processes::CPG))?;
             let elapsed_ns = u64::try_from(now.0.saturating_sub(since.0)).unwrap_or(0);
             timeout.checked_sub(Duration::from_nanos(elapsed_ns)).filter(|left| !left.is_zero())
         });
@@ -236,11 +236,11 @@ impl Membership<'_> {
                 fields = fields | Fields::JOIN | Fields::EXPECTED;
                 self.nodes.roster_mut().mark_down(node);
                 self.round.check(self.fsm, self.nodes, self.cib);
-                if !peer.processes.has(Processes::CPG) {
+                if !peer.processes.contains(Processes::CPG) {
                     // The shutdown waits only for stops, so another action may never be confirmed.
                     self.transition.fail_actions_on(self.rt, self.fsm, self.nodes, &node_id);
                 }
-                if peer.processes.has(Processes::CPG) || peer.state == Some(Presence::Member) {
+                if peer.processes.contains(Processes::CPG) || peer.state == Some(Presence::Member) {
                     self.rt.log(Level::Info, format!("do_shutdown of peer {name} is in progress"));
                 } else {
                     self.rt.log(Level::Notice, format!("do_shutdown of peer {name} is complete"));

@@ -215,7 +215,7 @@ impl Executor {
             }
         };
         // As upstream, ignore a request that does not ask for a reply.
-        if !text.flags.has(Flags::CLIENT_RESPONSE) {
+        if !text.flags.contains(Flags::CLIENT_RESPONSE) {
             let label = self.client_label(conn);
             let text = format!("Ignoring request from client {label}: it does not ask for a reply");
             return self.log(Level::Warning, text);

@@ -375,7 +375,7 @@ fn action_lines(plan: &mut Plan) -> Vec<String> {
         .iter()
         .take(MAX_LOGGED_CHANGES)
         .map(|change| Planned {
-            change: change.change,
+            change: change.kind.as_str(),
             resource: &cluster[change.rsc].id,
             role: cluster[change.rsc].role,
             next_role: cluster[change.rsc].next_role,

@@ -54,9 +54,9 @@ impl Console {
         system_libs::terminal::kind()?;
         let cbreak = system_libs::terminal::Keys::take().ok();
         print_sequences(ENTER_SCREEN);
-        let has = |sections| settings.sections.any(sections);
+        let has = |sections| settings.sections.intersects(sections);
         let fence_history_level = match () {
-            () if settings.sections.all(Sections::FENCING) => 3,
+            () if settings.sections.contains(Sections::FENCING) => 3,
             () if has(Sections::FENCING_SUCCEEDED) => 2,
             () if has(Sections::FENCING) => 1,
             () => 0,
@@ -140,18 +140,18 @@ impl Console {
                 self.fence_history_level = (self.fence_history_level + 1) % 4;
                 *sections -= Sections::FENCING;
                 *sections |= match self.fence_history_level {
-                    0 => Sections::NONE,
+                    0 => Sections::empty(),
                     1 => Sections::FENCING_FAILED | Sections::FENCING_PENDING,
                     _ => Sections::FENCING,
                 };
                 settings.fence_history = self.fence_history_level > 0;
             }
-            'c' => sections.toggle(Sections::TICKETS),
-            'f' => sections.toggle(Sections::FAIL_COUNTS),
+            'c' => sections.toggle_group(Sections::TICKETS),
+            'f' => sections.toggle_group(Sections::FAIL_COUNTS),
             'n' => show.by_node = !show.by_node,
             'o' => {
-                sections.toggle(Sections::OPERATIONS);
-                settings.timing &= sections.any(Sections::OPERATIONS);
+                sections.toggle_group(Sections::OPERATIONS);
+                settings.timing &= sections.intersects(Sections::OPERATIONS);
             }
             'r' => show.inactive = !show.inactive,
             'R' => set_detail(show, !show.node_ids),
@@ -161,9 +161,9 @@ impl Console {
                     *sections |= Sections::OPERATIONS;
                 }
             }
-            'A' => sections.toggle(Sections::ATTRIBUTES),
-            'L' => sections.toggle(Sections::BANS),
-            'D' => sections.toggle(Sections::SUMMARY),
+            'A' => sections.toggle_group(Sections::ATTRIBUTES),
+            'L' => sections.toggle_group(Sections::BANS),
+            'D' => sections.toggle_group(Sections::SUMMARY),
             'b' => show.brief = !show.brief,
             'j' => show.pending = !show.pending,
             _ => return false,
@@ -173,7 +173,7 @@ impl Console {
 
     /// The list of keys, with a star for each option that is on.
     fn help_text(&self, settings: &Settings) -> String {
-        let has = |sections| settings.sections.any(sections);
+        let has = |sections| settings.sections.intersects(sections);
         let show = settings.show;
         let lines = [
             ('c', has(Sections::TICKETS), "Tickets"),

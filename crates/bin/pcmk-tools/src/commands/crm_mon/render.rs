@@ -58,20 +58,20 @@ pub(super) fn render(
     let explained = settings.explain.then(|| explain::of_cib(&cib, view, &explain::Asked::Idle));
     let explained = explained.transpose().map_err(|error| StatusError::Explain(error.into()))?;
     let (explanation, explanation_xml) = explained.flatten().unzip();
-    let shows_holds = snapshot.is_live && settings.sections.any(Sections::RESOURCES);
+    let shows_holds = snapshot.is_live && settings.sections.intersects(Sections::RESOURCES);
     let holds = || shows_holds.then(|| explain::holds(&cib, view))?;
     let instances = cluster.count_instances();
     let (mut cluster, bans) = apply_constraints(cluster, settings.sections);
     status::include_offline_members(&mut cluster);
     let mut fencing = snapshot.fence_history;
     let is_reduced =
-        settings.format == Format::Console && !settings.sections.all(Sections::FENCING);
+        settings.format == Format::Console && !settings.sections.contains(Sections::FENCING);
     if let Some(Ok(history)) = fencing.as_mut().filter(|_| is_reduced) {
         reduce_fencing(history);
     }
     let report = Report {
         sections: settings.sections,
-        only: resources::only(&cluster, settings.node.as_deref(), settings.resource.as_deref()),
+        filter: resources::only(&cluster, settings.node.as_deref(), settings.resource.as_deref()),
         show: settings.show,
         timing: settings.timing,
         details: settings.show.node_ids,
@@ -109,7 +109,7 @@ pub(super) fn render(
 /// Applies the constraints and tickets if a section needs them, and returns the bans. That also
 /// changes how resources are shown.
 fn apply_constraints(cluster: Cluster, sections: Sections) -> (Cluster, Vec<Ban>) {
-    if !sections.any(Sections::BANS | Sections::TICKETS) {
+    if !sections.intersects(Sections::BANS | Sections::TICKETS) {
         return (cluster, Vec::new());
     }
     let plan = Plan::check(cluster);

@@ -190,11 +190,11 @@ impl SectionSelection {
         let main = Sections::SUMMARY | Sections::NODES | Sections::RESOURCES | Sections::FAILURES;
         let (all, default) = match format {
             Format::Console | Format::Text | Format::SimpleStatus => {
-                (Sections::ALL - Sections::OPTIONS, main)
+                (Sections::all() - Sections::OPTIONS, main)
             }
-            Format::Html => (Sections::ALL, main),
-            Format::Xml | Format::LegacyXml => (Sections::ALL, Sections::ALL),
-            Format::None => (Sections::ALL, Sections::NONE),
+            Format::Html => (Sections::all(), main),
+            Format::Xml | Format::LegacyXml => (Sections::all(), Sections::all()),
+            Format::None => (Sections::all(), Sections::empty()),
         };
         let ban_prefix = String::new();
         let mut selection =
@@ -223,9 +223,9 @@ impl SectionSelection {
             } else if matches!(name, "default" | "defaults") {
                 self.sections |= self.default;
             } else if name == "none" {
-                self.sections = Sections::NONE;
+                self.sections = Sections::empty();
             } else {
-                self.sections |= Sections::named(name).ok_or(UsageError::InvalidInclude)?;
+                self.sections |= Sections::from_option_name(name).ok_or(UsageError::InvalidInclude)?;
             }
         }
         Ok(())
@@ -234,9 +234,9 @@ impl SectionSelection {
     fn exclude(&mut self, names: &str) -> Result<(), UsageError> {
         for name in names.split(',') {
             match name {
-                "all" => self.sections = Sections::NONE,
+                "all" => self.sections = Sections::empty(),
                 "none" => self.sections = self.all,
-                name => self.sections -= Sections::named(name).ok_or(UsageError::InvalidExclude)?,
+                name => self.sections -= Sections::from_option_name(name).ok_or(UsageError::InvalidExclude)?,
             }
         }
         Ok(())

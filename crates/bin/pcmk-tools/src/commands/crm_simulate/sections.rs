@@ -107,7 +107,7 @@ pub(super) fn transition_summary(plan: &mut Plan) -> (Vec<Entry>, Element) {
     let lines: Vec<Planned<'_>> = changes
         .iter()
         .map(|change| Planned {
-            change: change.change,
+            change: change.kind.as_str(),
             resource: &cluster[change.rsc].id,
             role: cluster[change.rsc].role,
             next_role: cluster[change.rsc].next_role,

@@ -19,5 +19,4 @@ pub use corosync_proto::Status;
 pub use corosync_proto::cmap::{Event, TrackFlags, Type, Value};
 pub use store::{Notice, Store, Tracker};
 
-// COMPAT: services::cmap::PREFIX => services::cmap::TrackFlags::PREFIX.bits()
-pub const PREFIX: i32 = TrackFlags::PREFIX.bits();
+

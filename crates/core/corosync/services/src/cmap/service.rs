@@ -10,8 +10,7 @@ use sansio::edge::{Channel, Conn, Frame};
 use crate::cmap::stats::{self, Clear, Stats};
 use crate::cmap::{Event, Notice, Status, Store, TrackFlags, Tracker, Value};
 
-// COMPAT: services::cmap::service::Service => services::cmap::service::CmapService
-pub use CmapService as Service;
+
 
 /// [CMAP-9] The limit for the open iterators of one connection, and likewise for its trackers.
 pub const MAX_OPEN: usize = 4096;

@@ -149,12 +149,7 @@ pub enum ConfigError {
 
 const ERROR: &str = "configuration error";
 
-// COMPAT: lets `Services::new(..)?` compile in callers whose own error is still a `String`.
-impl From<ConfigError> for String {
-    fn from(error: ConfigError) -> Self {
-        error.to_string()
-    }
-}
+
 
 /// When a configuration is validated. A conflict with the quorum device prevents a start, but in a
 /// running daemon it only disables one of the options.

@@ -77,7 +77,7 @@ impl Clients {
             session.cancel_sync_call();
         }
         if let Some(client) = self.registry.get(conn)
-            && message.flags.has(Flags::CLIENT_RESPONSE)
+            && message.flags.contains(Flags::CLIENT_RESPONSE)
         {
             let response = Element::new("cib_common_callback_worker")
                 .with("cib_op", "register")

@@ -92,9 +92,9 @@ impl Controller {
                 }
             }
             PeerEvent::Processes { peer, last, .. } => {
-                let is_online = peer.processes.has(Processes::CPG);
+                let is_online = peer.processes.contains(Processes::CPG);
                 if let Some(name) =
-                    peer.name.as_ref().filter(|_| is_online != last.has(Processes::CPG))
+                    peer.name.as_ref().filter(|_| is_online != last.contains(Processes::CPG))
                 {
                     self.membership().on_controller_state(&peer, name, is_online);
                     self.executors.note_controller(name, is_online);

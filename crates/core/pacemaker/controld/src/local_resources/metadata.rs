@@ -193,7 +193,7 @@ impl LocalResources {
 #[derive(Debug, thiserror::Error)]
 enum QueryError {
     #[error(transparent)]
-    Invalid(#[from] agents::Broken),
+    Invalid(#[from] agents::MetadataError),
     #[error("the agent exited with status {0}")]
     Exited(i32),
     #[error("the agent was killed by signal {0}")]

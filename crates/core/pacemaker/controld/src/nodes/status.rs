@@ -63,7 +63,7 @@ pub(crate) fn node_state(nodes: &Nodes, fsm: &Fsm, node: u32, fields: Fields) ->
         set("in_ccm", &value(is_member, since, ["false", "true"]));
     }
     if fields.has(Fields::CONTROLLER) {
-        let is_online = peer.processes.has(Processes::CPG);
+        let is_online = peer.processes.contains(Processes::CPG);
         set("crmd", &value(is_online, peer.when_online, ["offline", "online"]));
     }
     if fields.has(Fields::JOIN) {

@@ -110,7 +110,7 @@ impl Proxy<'_> {
             Ok(read) if read.text.len() > RELAY_MAX => self.refuse(id, "a message is too large"),
             Ok(read) => {
                 let is_response =
-                    frame.channel == Channel::Response || read.flags.has(Flags::PROXIED_RESPONSE);
+                    frame.channel == Channel::Response || read.flags.contains(Flags::PROXIED_RESPONSE);
                 self.relay(id, is_response.then_some(request), &read.text);
             }
             Err(error) => self.refuse(id, &error.to_string()),
@@ -165,7 +165,7 @@ impl Proxy<'_> {
         }
         let client_request = number(message, "lrmd_ipc_msg_id").unwrap_or(0);
         let flags = number::<u32>(message, "lrmd_ipc_msg_flags").unwrap_or(0);
-        let flags = Flags(flags & Flags::CLIENT_RESPONSE.0);
+        let flags = Flags(flags) & Flags::CLIENT_RESPONSE;
         match self.sessions.0.get_mut(id) {
             None => self.end(id),
             Some(Session::Controller(client)) => {
@@ -181,7 +181,7 @@ impl Proxy<'_> {
                 relay.client_request = client_request;
                 relay.last_request = relay.last_request.checked_add(1).unwrap_or(1);
                 let (text, flags) =
-                    (request.to_text(Form::UNFORMATTED), flags.with(Flags::PROXIED));
+                    (request.to_text(Form::UNFORMATTED), flags | Flags::PROXIED);
                 let frame = self.codec.request(relay.last_request, flags, text.as_bytes());
                 match (frame, &mut relay.queue) {
                     (Ok(frame), None) => self.rt.push(Output::Frame { conn: relay.conn, frame }),

@@ -436,7 +436,7 @@ impl Cluster {
 
     /// Applies a node list. The first one allows the daemon to join its group.
     fn on_node_list(&mut self, nodes: Vec<(Node, Option<String>)>) {
-        let validation = self.peers.set_nodelist(&nodes);
+        let validation = self.peers.load_nodelist(&nodes).map_err(|error| error.to_string());
         self.shared.forward_peer_events(&mut self.peers);
         match validation {
             Err(why) if self.group.is_idle() => {

@@ -49,17 +49,6 @@ bitflags::bitflags! {
 
 impl Flags {
     pub const NONE: Self = Self::empty();
-
-    // COMPAT: Flags::has => Flags::contains
-    pub fn has(self, other: Self) -> bool {
-        self.contains(other)
-    }
-
-    // COMPAT: Flags::with => Flags::union
-    #[must_use]
-    pub fn with(self, other: Self) -> Self {
-        self.union(other)
-    }
 }
 
 /// A decoded request, response or event.

@@ -130,7 +130,7 @@ impl<'a, D: CallData> Call<'a, D> {
             ("cib_section", self.section),
             ("cib_callid", Some(&call_id.to_string())),
             ("cib_user", self.user),
-            ("cib_callopt", Some(&self.options.0.to_string())),
+            ("cib_callopt", Some(&self.options.bits().to_string())),
         ])
     }
 
@@ -158,7 +158,7 @@ impl<'a> Call<'a> {
 pub fn transaction(calls: &[Call<'_>]) -> Document {
     let mut all = XmlBuilder::new("cib_transaction");
     for call in calls {
-        let options = call.options.with(CallOptions::TRANSACTION).0.to_string();
+        let options = call.options.with(CallOptions::TRANSACTION).bits().to_string();
         let command = all.add_element(all.root(), COMMAND);
         let header = [
             ("cib_op", Some(call.operation)),
@@ -177,7 +177,7 @@ pub fn transaction(calls: &[Call<'_>]) -> Document {
 /// The first request on a connection. The name appears in logs and in `update-client`, and
 /// grants nothing.
 pub fn registration(client_name: &str) -> String {
-    let options = CallOptions::SYNC_CALL.0.to_string();
+    let options = CallOptions::SYNC_CALL.bits().to_string();
     let attributes = [
         ("t", Some("cib")),
         ("cib_op", Some("register")),

@@ -75,7 +75,7 @@ impl<'a> Incoming<'a> {
     }
 
     /// Whether a notification reports that one of these sections was replaced. `sections` has
-    /// the bits of [`cib::Refresh`].
+    /// the bits of [`cib::ChangedSections`].
     pub fn reports_replacement(self, sections: i64) -> bool {
         self.0.attr("subt") == Some(REFRESH_NOTIFY)
             && number::<i64>(self.0, "cib_change_section").is_none_or(|all| all & sections != 0)

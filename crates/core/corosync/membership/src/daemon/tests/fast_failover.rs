@@ -1,6 +1,6 @@
 //! [FAST-3] The conditions under which a node takes part in fast failover.
 
-use corosync_proto::{FENCING_PERMIT_KEY, Layout};
+use corosync_proto::{FENCING_PERMIT_KEY, cmap};
 
 use super::*;
 
@@ -16,9 +16,9 @@ fn start(conf: &str) -> TestNode {
 }
 
 fn set_permit(node: &mut TestNode, value: u8) {
-    let key =
-        Layout::request(296).count(16, FENCING_PERMIT_KEY.len()).text(24, 256, FENCING_PERMIT_KEY);
-    node.request(FENCER, 0, key.u64(280, 1).u8(288, 2).then(&[value]).finish());
+    let request = cmap::Request::set(FENCING_PERMIT_KEY.as_bytes(), &cmap::Value::U8(value));
+    let frame = request.encode();
+    node.request(FENCER, frame.id, frame.body);
 }
 
 fn status(node: &mut TestNode) -> &str {

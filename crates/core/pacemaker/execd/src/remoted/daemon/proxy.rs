@@ -126,7 +126,7 @@ impl Remoted {
         let request = self.proxy.clients.request(conn, frame).map_err(RelayError::Ipc);
         let sent = request.and_then(|request| {
             let body = message::parse(&request.text).map_err(RelayError::Syntax)?;
-            let wants_response = request.flags.has(Flags::CLIENT_RESPONSE);
+            let wants_response = request.flags.contains(Flags::CLIENT_RESPONSE);
             self.send_request(conn, request.id, wants_response, body.root())
         });
         if let Err(why) = sent {
@@ -148,7 +148,7 @@ impl Remoted {
             return Err(RelayError::Congested);
         }
         let response = if wants_response { Flags::CLIENT_RESPONSE } else { Flags::NONE };
-        let (id, flags) = (id.to_string(), Flags::PROXIED.with(response).0.to_string());
+        let (id, flags) = (id.to_string(), Flags::PROXIED.union(response).0.to_string());
         let attrs = [
             ("lrmd_ipc_client", client.label()),
             ("lrmd_ipc_user", &client.user),

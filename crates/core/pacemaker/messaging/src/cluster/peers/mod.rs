@@ -62,10 +62,6 @@ bitflags::bitflags! {
 }
 
 impl Processes {
-    // COMPAT: Processes::has => Processes::contains
-    pub fn has(self, other: Self) -> bool {
-        self.contains(other)
-    }
 
     /// The name of a single flag, for log messages.
     fn name(self) -> &'static str {
@@ -243,11 +239,6 @@ impl Peers {
             self.get(node.0, name.as_deref().filter(|_| !is_named));
         }
         Ok(())
-    }
-
-    // COMPAT: Peers::set_nodelist => Peers::load_nodelist
-    pub fn set_nodelist(&mut self, list: &[(Node, Option<String>)]) -> Result<(), String> {
-        self.load_nodelist(list).map_err(|error| error.to_string())
     }
 
     /// The name that the node list gives to a node ID.
