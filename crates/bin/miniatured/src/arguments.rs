@@ -1,4 +1,4 @@
-//! The command line.
+//! Parses the command line.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -60,7 +60,7 @@ const KEEPER: &[Opt] = &[
     Opt::long_only("fence-agent", "Fence lost nodes with this agent (required)").takes("PATH"),
 ];
 
-/// What `--help` prints.
+/// The text of `--help`.
 pub(crate) fn help() -> String {
     let groups =
         [("Common options", COMMON), ("Options for ring", RING), ("Options for keeper", KEEPER)];
@@ -68,7 +68,6 @@ pub(crate) fn help() -> String {
     format!("{USAGE}{sections}")
 }
 
-/// What to do.
 #[derive(Debug)]
 pub(crate) enum Command {
     Help,
@@ -76,9 +75,9 @@ pub(crate) enum Command {
     Keeper(KeeperArguments),
 }
 
-/// What both daemons are told.
+/// The options of both daemons.
 #[derive(Debug, Default)]
-pub(crate) struct Common {
+pub(crate) struct CommonArguments {
     pub(crate) node: u32,
     pub(crate) service: String,
     pub(crate) logs: Vec<SinkConfig>,
@@ -89,40 +88,38 @@ pub(crate) struct Common {
     pub(crate) pid_file: Option<PathBuf>,
 }
 
-/// What the membership daemon is told.
 #[derive(Debug)]
 pub(crate) struct RingArguments {
-    pub(crate) common: Common,
+    pub(crate) common: CommonArguments,
     pub(crate) peers: BTreeMap<u32, SocketAddr>,
-    pub(crate) state_folder: PathBuf,
+    pub(crate) state_dir: PathBuf,
 }
 
-/// What the resource daemon is told.
 #[derive(Debug)]
 pub(crate) struct KeeperArguments {
-    pub(crate) common: Common,
+    pub(crate) common: CommonArguments,
     pub(crate) nodes: BTreeSet<u32>,
     pub(crate) rsc: String,
     pub(crate) agent: String,
     pub(crate) fence_agent: String,
 }
 
-/// Everything that may be given, before it is known what is missing.
+/// The options seen so far. The required ones are checked at the end.
 #[derive(Default)]
-struct Given {
-    common: Common,
+struct PartialArguments {
+    common: CommonArguments,
     node: Option<u32>,
     service: Option<String>,
     peers: BTreeMap<u32, SocketAddr>,
     nodes: BTreeSet<u32>,
-    state_folder: Option<PathBuf>,
+    state_dir: Option<PathBuf>,
     rsc: Option<String>,
     agent: Option<String>,
     fence_agent: Option<String>,
     log_level: Option<Level>,
 }
 
-/// Reads the command line, the program's name first.
+/// Parses the command line, which starts with the program's name.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
     let mut reader = Reader::new(&[COMMON, RING, KEEPER], arguments);
     let daemon = match reader.next_argument()? {
@@ -130,36 +127,36 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Com
         Some(Arg::Option(opt, _)) if opt.long == "help" => return Ok(Command::Help),
         _ => return Err("the first argument must be ring or keeper".into()),
     };
-    let mut given = Given::default();
+    let mut partial = PartialArguments::default();
     while let Some((opt, value)) = reader.next_option()? {
         if opt.long == "help" {
             return Ok(Command::Help);
         }
-        given.take(opt.long, value)?;
+        partial.set(opt.long, value)?;
     }
     match daemon.as_str() {
-        "ring" => given.ring().map(Command::Ring),
-        "keeper" => given.keeper().map(Command::Keeper),
+        "ring" => partial.ring().map(Command::Ring),
+        "keeper" => partial.keeper().map(Command::Keeper),
         other => Err(format!("unknown daemon \"{other}\": use ring or keeper").into()),
     }
 }
 
-impl Given {
-    fn take(&mut self, name: &str, value: OsString) -> Result<(), Error> {
+impl PartialArguments {
+    fn set(&mut self, name: &str, value: OsString) -> Result<(), Error> {
         let common = &mut self.common;
         match name {
             "node" => self.node = Some(value.parse()?),
-            "peers" => self.peers = value.parse_with(peers)?,
-            "nodes" => self.nodes = value.parse_with(nodes)?,
-            "state-dir" => self.state_folder = Some(value.into()),
+            "peers" => self.peers = value.parse_with(parse_peers)?,
+            "nodes" => self.nodes = value.parse_with(parse_nodes)?,
+            "state-dir" => self.state_dir = Some(value.into()),
             "service" => self.service = Some(value.string()?),
             "rsc" => self.rsc = Some(value.string()?),
             "agent" => self.agent = Some(value.string()?),
             "fence-agent" => self.fence_agent = Some(value.string()?),
-            "log-level" => self.log_level = Some(value.parse_with(level)?),
+            "log-level" => self.log_level = Some(value.parse_with(parse_level)?),
             "log" => {
                 let level = self.log_level.unwrap_or(Level::Info);
-                common.logs.push(value.parse_with(|text| sink(text, level))?);
+                common.logs.push(value.parse_with(|text| parse_sink(text, level))?);
             }
             "observe" => common.observations = Some(value.into()),
             "record" => common.record = Some(value.into()),
@@ -171,10 +168,10 @@ impl Given {
         Ok(())
     }
 
-    fn common(&mut self) -> Result<Common, Error> {
+    fn common(&mut self) -> Result<CommonArguments, Error> {
         let mut common = std::mem::take(&mut self.common);
-        common.node = needed(self.node, "--node")?;
-        common.service = needed(self.service.take(), "--service")?;
+        common.node = required(self.node, "--node")?;
+        common.service = required(self.service.take(), "--service")?;
         Ok(common)
     }
 
@@ -182,8 +179,8 @@ impl Given {
         let peers = Some(std::mem::take(&mut self.peers)).filter(|peers| !peers.is_empty());
         Ok(RingArguments {
             common: self.common()?,
-            peers: needed(peers, "--peers")?,
-            state_folder: needed(self.state_folder, "--state-dir")?,
+            peers: required(peers, "--peers")?,
+            state_dir: required(self.state_dir, "--state-dir")?,
         })
     }
 
@@ -191,55 +188,49 @@ impl Given {
         let nodes = Some(std::mem::take(&mut self.nodes)).filter(|nodes| !nodes.is_empty());
         Ok(KeeperArguments {
             common: self.common()?,
-            nodes: needed(nodes, "--nodes")?,
-            rsc: needed(self.rsc, "--rsc")?,
-            agent: needed(self.agent, "--agent")?,
-            fence_agent: needed(self.fence_agent, "--fence-agent")?,
+            nodes: required(nodes, "--nodes")?,
+            rsc: required(self.rsc, "--rsc")?,
+            agent: required(self.agent, "--agent")?,
+            fence_agent: required(self.fence_agent, "--fence-agent")?,
         })
     }
 }
 
-fn needed<T>(value: Option<T>, option: &str) -> Result<T, Error> {
+fn required<T>(value: Option<T>, option: &str) -> Result<T, Error> {
     value.ok_or_else(|| format!("{option} is missing").into())
 }
 
-fn peers(text: &str) -> Result<BTreeMap<u32, SocketAddr>, String> {
+fn parse_peers(text: &str) -> Result<BTreeMap<u32, SocketAddr>, ValueError> {
     let peer = |part: &str| {
         let (node, address) = part.split_once('=')?;
         Some((node.parse().ok()?, address.parse().ok()?))
     };
-    let wrong = |part: &str| format!("\"{part}\" is not NODE=ADDRESS:PORT");
-    text.split(',').map(|part| peer(part).ok_or_else(|| wrong(part))).collect()
+    text.split(',').map(|part| peer(part).ok_or_else(|| ValueError::Peer(part.into()))).collect()
 }
 
-/// Numbers, or the list given to `--peers`, whose addresses a keeper ignores.
-fn nodes(text: &str) -> Result<BTreeSet<u32>, String> {
+/// Parses a list of node numbers. It also accepts the list of `--peers`, and ignores the addresses.
+fn parse_nodes(text: &str) -> Result<BTreeSet<u32>, ValueError> {
     let number = |part: &str| part.split('=').next()?.parse().ok();
-    let wrong = |part: &str| format!("\"{part}\" is not a node number");
-    text.split(',').map(|part| number(part).ok_or_else(|| wrong(part))).collect()
+    text.split(',').map(|part| number(part).ok_or_else(|| ValueError::Node(part.into()))).collect()
 }
 
-fn sink(text: &str, default: Level) -> Result<SinkConfig, String> {
+fn parse_sink(text: &str, default: Level) -> Result<SinkConfig, ValueError> {
     let (kind, value) = text.split_once('=').unwrap_or((text, ""));
     let path = || match value {
-        "" => Err(format!("--log {kind}= requires a path")),
+        "" => Err(ValueError::MissingLogPath { target: kind.into() }),
         value => Ok(PathBuf::from(value)),
     };
     let (target, level) = match kind {
-        "stderr" => (Target::Stderr, if value.is_empty() { default } else { level(value)? }),
+        "stderr" => (Target::Stderr, if value.is_empty() { default } else { parse_level(value)? }),
         "file" => (Target::File { path: path()?, mode: 0o640 }, default),
         "syslog" => (Target::Syslog { socket: path()?, facility: 3 }, default),
         "journal" => (Target::Journal { socket: path()? }, default),
-        other => {
-            return Err(format!(
-                "unknown log target \"{other}\": use stderr, file, syslog or journal"
-            ));
-        }
+        other => return Err(ValueError::LogTarget(other.into())),
     };
     Ok(SinkConfig::new(kind, target, Some(level)))
 }
 
-fn level(text: &str) -> Result<Level, String> {
+fn parse_level(text: &str) -> Result<Level, ValueError> {
     Ok(match text {
         "error" => Level::Error,
         "warning" => Level::Warning,
@@ -247,17 +238,32 @@ fn level(text: &str) -> Result<Level, String> {
         "info" => Level::Info,
         "debug" => Level::Debug,
         "trace" => Level::Trace,
-        other => return Err(format!("unknown log level \"{other}\"")),
+        other => return Err(ValueError::LogLevel(other.into())),
     })
+}
+
+/// An invalid value of an option.
+#[derive(Debug, thiserror::Error)]
+enum ValueError {
+    #[error("\"{0}\" is not NODE=ADDRESS:PORT")]
+    Peer(String),
+    #[error("\"{0}\" is not a node number")]
+    Node(String),
+    #[error("--log {target}= requires a path")]
+    MissingLogPath { target: String },
+    #[error("unknown log target \"{0}\": use stderr, file, syslog or journal")]
+    LogTarget(String),
+    #[error("unknown log level \"{0}\"")]
+    LogLevel(String),
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn parsed(line: &str) -> Result<Command, String> {
+    fn parsed(line: &str) -> Result<Command, Error> {
         let words = std::iter::once("miniatured").chain(line.split(' ')).map(OsString::from);
-        parse(words).map_err(|error| error.to_string())
+        parse(words)
     }
 
     #[test]
@@ -280,7 +286,7 @@ mod tests {
 
     #[test]
     fn mistakes_are_named() {
-        let why = |line| parsed(line).unwrap_err();
+        let why = |line| parsed(line).unwrap_err().to_string();
         assert_eq!(why("ring --node 1"), "--service is missing");
         assert_eq!(why("ring --node 1 --service s"), "--peers is missing");
         assert!(why("ring --peers 1:2").contains("NODE=ADDRESS:PORT"));

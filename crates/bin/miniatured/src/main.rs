@@ -1,13 +1,15 @@
-//! The processes of the cluster in miniature: `miniatured ring` and
-//! `miniatured keeper`. Arguments become a configuration, the driver does the rest.
+//! Runs the daemons of the miniature as processes: `miniatured ring` and `miniatured keeper`. Each
+//! builds its core's configuration from the arguments and passes the core to the `host` driver.
 
 mod arguments;
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, UdpSocket};
 use std::process::ExitCode;
+use std::io;
+use std::net::{SocketAddr, UdpSocket};
+use std::path::PathBuf;
 
-use arguments::{Command, Common, KeeperArguments, RingArguments};
+use arguments::{Command, CommonArguments, KeeperArguments, RingArguments};
 use host::{Config, Made, Service};
 use miniature::keeper::{self, Keeper};
 use miniature::ring::{self, Ring};
@@ -21,22 +23,22 @@ fn main() -> ExitCode {
         }
         Ok(Command::Ring(arguments)) => ring(arguments),
         Ok(Command::Keeper(arguments)) => keeper(arguments),
-        Err(why) => usage(&why.to_string()),
+        Err(why) => usage_error(&why.to_string()),
     }
 }
 
 /// `EX_USAGE` of sysexits.h.
 const EXIT_USAGE: u8 = 64;
 
-fn usage(why: &str) -> ExitCode {
+fn usage_error(why: &str) -> ExitCode {
     eprintln!("miniatured: {why} (see miniatured --help)");
     ExitCode::from(EXIT_USAGE)
 }
 
 fn ring(arguments: RingArguments) -> ExitCode {
-    let RingArguments { common, peers, state_folder } = arguments;
+    let RingArguments { common, peers, state_dir } = arguments;
     let Some(address) = peers.get(&common.node) else {
-        return usage(&format!("node {} is not one of the peers", common.node));
+        return usage_error(&format!("node {} is not one of the peers", common.node));
     };
     let socket = match UdpSocket::bind(address) {
         Ok(socket) => socket,
@@ -45,9 +47,9 @@ fn ring(arguments: RingArguments) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let mut config = process("mini-ring", &common);
+    let mut config = host_config("mini-ring", &common);
     config.links = vec![socket];
-    config.state_folder = Some(state_folder.clone());
+    config.state_folder = Some(state_dir.clone());
     config.services.push(Service {
         config: qb_ipc::ServerConfig::new(common.service.clone()),
         rule: qb_ipc::corosync_rule(qb_ipc::UidGidTable::default()),
@@ -56,27 +58,34 @@ fn ring(arguments: RingArguments) -> ExitCode {
     let nodes: BTreeMap<Node, SocketAddr> =
         peers.iter().map(|(node, address)| (Node(*node), *address)).collect();
     host::run(config, move |now, _| {
-        let stored = stored(&state_folder.join(ring::FILE))?;
-        // Later lives have later start times: a clock that was set back costs a
-        // life its messages, not the cluster its safety.
+        let stored = read_state_file(state_dir.join(ring::SEQUENCE_FILE))?;
+        // The start time identifies this incarnation. If the clock was set back, the incarnation's
+        // messages may be lost, but safety is not affected.
         let epoch = u64::try_from(now.wall.0).unwrap_or(0);
         let config = ring::Config { node: Node(common.node), epoch, nodes, stored };
         Ok(Made { setup: config.encode(), core: Ring::new(now, config) })
     })
 }
 
-/// The content of a state file; a missing one is a node's first start.
-fn stored(path: &std::path::Path) -> Result<Option<Vec<u8>>, String> {
-    match std::fs::read(path) {
+/// Reads a state file, which is missing at a node's first start.
+fn read_state_file(path: PathBuf) -> Result<Option<Vec<u8>>, StateFileError> {
+    match std::fs::read(&path) {
         Ok(bytes) => Ok(Some(bytes)),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(format!("cannot read {}: {error}", path.display())),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(StateFileError { path, error }),
     }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("cannot read {}: {error}", path.display())]
+struct StateFileError {
+    path: PathBuf,
+    error: io::Error,
 }
 
 fn keeper(arguments: KeeperArguments) -> ExitCode {
     let KeeperArguments { common, nodes, rsc, agent, fence_agent } = arguments;
-    let config = process("mini-keeper", &common);
+    let config = host_config("mini-keeper", &common);
     host::run(config, move |now, _| {
         let config = keeper::Config {
             node: Node(common.node),
@@ -90,7 +99,7 @@ fn keeper(arguments: KeeperArguments) -> ExitCode {
     })
 }
 
-fn process(daemon: &str, common: &Common) -> Config {
+fn host_config(daemon: &str, common: &CommonArguments) -> Config {
     let mut config = Config::new(daemon);
     config.node = common.node;
     if !common.logs.is_empty() {
@@ -98,8 +107,8 @@ fn process(daemon: &str, common: &Common) -> Config {
     }
     config.observations.clone_from(&common.observations);
     config.pid_file.clone_from(&common.pid_file);
-    config.recorder = common.record.clone().map(|folder| {
-        let mut recorder = host::recorder::Config::in_folder(folder);
+    config.recorder = common.record.clone().map(|directory| {
+        let mut recorder = host::recorder::Config::in_folder(directory);
         recorder.segment_bytes = common.segment_bytes.unwrap_or(recorder.segment_bytes);
         recorder.segments = common.segments.unwrap_or(recorder.segments);
         recorder

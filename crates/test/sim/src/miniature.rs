@@ -73,7 +73,7 @@ impl Stack for Miniature {
 fn ring(boot: &Boot<'_>) -> Box<dyn Machine> {
     let nodes: BTreeMap<_, _> =
         boot.layout.addresses.iter().map(|(node, links)| (*node, links[0])).collect();
-    let stored = (boot.read)(ring::FILE);
+    let stored = (boot.read)(ring::SEQUENCE_FILE);
     let config = ring::Config { node: boot.node, epoch: boot.epoch, nodes, stored };
     let make = || Ring::new(boot.now, config.clone());
     Box::new(Driven::new(make(), boot.shadow.then(make)))

@@ -1,4 +1,4 @@
-//! Rings and keepers as children of the test.
+//! Runs ring daemons and keepers as child processes of the test.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,64 +9,63 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use tempfile::TempDir;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Waits until there is something.
-pub(crate) fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let end = Instant::now() + PATIENCE;
+/// Polls until `poll` returns a value, and panics after [`TIMEOUT`].
+pub(crate) fn until<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
+    let end = Instant::now() + TIMEOUT;
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = poll() {
             return found;
         }
-        assert!(Instant::now() < end, "in vain: {what}");
+        assert!(Instant::now() < end, "timed out waiting until {what}");
         std::thread::sleep(Duration::from_millis(10));
     }
 }
 
-/// Runs to its end: exit code and standard error.
+/// Runs `miniatured` to completion, and returns its exit code and stderr.
 pub(crate) fn run(arguments: &[&str]) -> (Option<i32>, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_miniatured")).args(arguments).output();
     let output = output.expect("miniatured starts");
     (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
-/// Three nodes on one machine, told apart by loopback addresses and names that
-/// no other test has.
+/// Three nodes on one machine. Their loopback address and service names are unique to this process.
 pub(crate) struct Cluster {
-    folder: PathBuf,
+    directory: TempDir,
     rings: BTreeMap<u32, Child>,
     keepers: BTreeMap<u32, Child>,
 }
 
 impl Cluster {
     pub(crate) fn new() -> Self {
-        let folder = std::env::temp_dir().join(format!("miniatured-{}", std::process::id()));
-        fs::create_dir_all(&folder).expect("a scratch folder");
-        let cluster = Self { folder, rings: BTreeMap::new(), keepers: BTreeMap::new() };
-        let folder = cluster.folder.display();
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let cluster = Self { directory, rings: BTreeMap::new(), keepers: BTreeMap::new() };
+        let directory = cluster.directory.path().display();
         for node in 1..=3 {
-            // The file is the resource.
-            let state = format!("{folder}/active-{node}");
+            // The resource is active while this file exists.
+            let state = format!("{directory}/active-{node}");
             let agent = format!(
                 "#!/bin/sh\ncase $1 in start) : > {state};; stop) rm -f {state};; \
                  monitor) [ -e {state} ] || exit 7;; esac\n"
             );
             cluster.script(&format!("agent-{node}"), &agent);
         }
-        let journal = format!("#!/bin/sh\ncat >> {folder}/fenced\n");
+        let journal = format!("#!/bin/sh\ncat >> {directory}/fenced\n");
         cluster.script("fence", &journal);
         cluster
     }
 
     fn script(&self, name: &str, text: &str) {
-        let path = self.folder.join(name);
+        let path = self.directory.path().join(name);
         fs::write(&path, text).expect("a script");
         fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("executable");
     }
 
     fn at(&self, name: &str) -> String {
-        self.folder.join(name).to_str().expect("UTF-8").to_string()
+        self.directory.path().join(name).to_str().expect("UTF-8").to_string()
     }
 
     fn service(node: u32) -> String {
@@ -81,7 +80,8 @@ impl Cluster {
 
     fn start(&self, kind: &str, node: u32, arguments: &[&str]) -> Child {
         let name = format!("{kind}-{node}");
-        let log = fs::File::create(self.folder.join(format!("{name}.log"))).expect("a log");
+        let log =
+            fs::File::create(self.directory.path().join(format!("{name}.log"))).expect("a log");
         Command::new(env!("CARGO_BIN_EXE_miniatured"))
             .args([kind, "--node", &node.to_string(), "--service", &Self::service(node)])
             .args(["--record", &self.at(&format!("{name}.rec")), "--log", "stderr=debug"])
@@ -96,7 +96,7 @@ impl Cluster {
 
     pub(crate) fn start_ring(&mut self, node: u32) {
         let state = self.at(&format!("state-{node}"));
-        fs::create_dir_all(&state).expect("a folder");
+        fs::create_dir_all(&state).expect("a state directory");
         let peers: Vec<String> = (1..=3).map(|n| format!("{n}={}", Self::address(n))).collect();
         let peers = peers.join(",");
         let segments = ["--segment-bytes", "3000", "--segments", "1000"];
@@ -113,9 +113,9 @@ impl Cluster {
         self.keepers.insert(node, keeper);
     }
 
-    /// Waits until the last view of the node has these members and is quorate.
+    /// Waits until the node's latest view has these members and is quorate.
     pub(crate) fn await_view(&self, node: u32, members: &str) {
-        let path = self.folder.join(format!("ring-{node}.obs"));
+        let path = self.directory.path().join(format!("ring-{node}.obs"));
         until(&format!("node {node} sees {members}"), || {
             let text = fs::read_to_string(&path).ok()?;
             let view = text.lines().rfind(|line| line.contains(" view "))?;
@@ -127,11 +127,13 @@ impl Cluster {
 
     /// The nodes on which the resource is active.
     pub(crate) fn active(&self) -> Vec<u32> {
-        (1..=3).filter(|node| self.folder.join(format!("active-{node}")).exists()).collect()
+        (1..=3)
+            .filter(|node| self.directory.path().join(format!("active-{node}")).exists())
+            .collect()
     }
 
     pub(crate) fn fenced(&self) -> Vec<u32> {
-        let text = fs::read_to_string(self.folder.join("fenced")).unwrap_or_default();
+        let text = fs::read_to_string(self.directory.path().join("fenced")).unwrap_or_default();
         text.lines().filter_map(|line| line.strip_prefix("port=n")?.parse().ok()).collect()
     }
 
@@ -155,11 +157,11 @@ impl Cluster {
     }
 
     pub(crate) fn recording(&self, kind: &str, node: u32) -> PathBuf {
-        self.folder.join(format!("{kind}-{node}.rec"))
+        self.directory.path().join(format!("{kind}-{node}.rec"))
     }
 
-    fn show_logs(folder: &Path) {
-        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    fn show_logs(directory: &Path) {
+        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
         for path in entries.map(|entry| entry.path()) {
             if path.extension().is_some_and(|extension| extension == "log") {
                 let text = fs::read_to_string(&path).unwrap_or_default();
@@ -185,8 +187,7 @@ impl Drop for Cluster {
             let _ = process.wait();
         }
         if std::thread::panicking() {
-            Self::show_logs(&self.folder);
+            Self::show_logs(self.directory.path());
         }
-        let _ = fs::remove_dir_all(&self.folder);
     }
 }

@@ -1,5 +1,5 @@
-//! The cluster in miniature as processes on loopback: it forms, places its
-//! resource, loses a node, and its recordings replay to the same outputs.
+//! Runs the miniature as processes on loopback. The cluster forms, starts its resource and loses a
+//! node, and its recordings replay to the same outputs.
 
 mod cluster;
 mod replayed;
@@ -37,11 +37,11 @@ fn three_nodes_lose_one_and_their_recordings_replay() {
     cluster.stop_keepers();
     cluster.stop_rings(&rest);
     for node in &rest {
-        let folder = cluster.recording("ring", *node);
-        assert_replays("ring", &folder);
-        assert_replays_from_snapshots(&folder);
+        let directory = cluster.recording("ring", *node);
+        assert_replays("ring", &directory);
+        assert_replays_from_snapshots(&directory);
     }
-    // Killed in the middle of something: what reached the disk is good.
+    // The recording of a killed daemon replays as far as it reached the disk.
     assert_replays("ring", &cluster.recording("ring", lost));
     for node in 1..=3 {
         assert_replays("keeper", &cluster.recording("keeper", node));

@@ -1,4 +1,4 @@
-//! Recordings of the run, played again.
+//! Replays the daemons' recordings.
 
 use std::path::{Path, PathBuf};
 
@@ -24,18 +24,18 @@ fn play_keeper(files: &[PathBuf]) -> Report {
     )
 }
 
-/// The whole recording, from process start.
-pub(crate) fn assert_replays(kind: &str, folder: &Path) {
-    let files = segments(folder).expect("a recording");
+/// Replays the whole recording, from process start.
+pub(crate) fn assert_replays(kind: &str, directory: &Path) {
+    let files = segments(directory).expect("a recording");
     let report = if kind == "ring" { play_ring(&files) } else { play_keeper(&files) };
-    assert!(report.is_same(), "{}: {report:?}", folder.display());
-    assert_eq!(report.missing, Vec::<String>::new(), "{}", folder.display());
-    assert!(report.inputs > 3 && report.verified > 3, "{}: {report:?}", folder.display());
+    assert!(report.is_same(), "{}: {report:?}", directory.display());
+    assert_eq!(report.missing, Vec::<String>::new(), "{}", directory.display());
+    assert!(report.inputs > 3 && report.verified > 3, "{}: {report:?}", directory.display());
 }
 
-/// From each segment that begins with a snapshot, without those before it.
-pub(crate) fn assert_replays_from_snapshots(folder: &Path) {
-    let files = segments(folder).expect("a recording");
+/// Replays from each segment that begins with a snapshot, without the earlier segments.
+pub(crate) fn assert_replays_from_snapshots(directory: &Path) {
+    let files = segments(directory).expect("a recording");
     let mut starts = 0;
     for first in 1..files.len() {
         if !read(&files[first]).expect("a segment").header.has_snapshot {

@@ -1,53 +1,48 @@
-//! What the ring and its local clients say to each other.
+//! The IPC protocol between the ring daemon and its local clients.
 //!
-//! Service `mini-ring`: requests [`TRACK`] and [`MCAST`], each answered by a
-//! response of the same id whose error is 0 or a negative errno; events
-//! [`VIEW`], [`GATHERING`] and [`DELIVER`] to those who track.
+//! The service `mini-ring` accepts the requests [`TRACK`] and [`MCAST`]. Each response has the ID
+//! of its request, and an error of 0 or a negative errno. A client that has sent [`TRACK`] receives
+//! the events [`VIEW`], [`GATHERING`] and [`DELIVER`].
 
 use std::collections::BTreeSet;
 
 use sansio::observe::{Node, RingId};
 use sansio::wire::{Malformed, Reader, Writer};
 
-/// Request: from now on send me events; the current view comes first. The body
-/// is empty, or [`FROM_START`].
+/// Request: subscribe to events, starting with the current view. The body is empty or
+/// [`FROM_START`].
 pub const TRACK: i32 = 0;
-/// Body of [`TRACK`] for a client that must see all messages of a ring or none:
-/// if the current one has delivered some, a new one is formed.
+/// The body of [`TRACK`] for a client that needs every message of a ring. If the current ring has
+/// already delivered some, the daemon forms a new one.
 pub const FROM_START: &[u8] = &[1];
-/// Request: send a message to the members of the ring that I name.
+/// Request: multicast a message to the members of the ring that the request names.
 pub const MCAST: i32 = 1;
 /// Event: a membership was installed.
 pub const VIEW: i32 = 0;
-/// Event: the membership is gone, a new one is being formed.
+/// Event: the node has left its ring and is forming a new one.
 pub const GATHERING: i32 = 1;
-/// Event: an ordered message.
+/// Event: a message is delivered, in the same order on all members.
 pub const DELIVER: i32 = 2;
 
-/// Longest message of a client, in bytes.
+/// The maximum size of a client's message, in bytes.
 pub const MAX_MESSAGE: usize = 512;
-/// Most nodes of a cluster in miniature.
+/// The maximum number of nodes in a cluster.
 pub const MAX_NODES: usize = 64;
 
-/// Body of [`VIEW`].
+/// The body of [`VIEW`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ViewEvent {
-    /// The membership.
     pub ring: RingId,
-    /// Whether it is quorate.
     pub quorate: bool,
-    /// Its members.
     pub members: BTreeSet<Node>,
 }
 
-/// Body of [`DELIVER`].
+/// The body of [`DELIVER`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeliverEvent {
-    /// The membership in which it is delivered.
+    /// The ring in which the message was sent.
     pub ring: RingId,
-    /// Its sender.
     pub sender: Node,
-    /// What was sent.
     pub bytes: Vec<u8>,
 }
 
@@ -55,7 +50,7 @@ pub(crate) fn put_ring(w: &mut Writer, ring: RingId) -> &mut Writer {
     w.u64(ring.seq).u32(ring.rep.0)
 }
 
-pub(crate) fn ring(r: &mut Reader<'_>) -> Result<RingId, Malformed> {
+pub(crate) fn read_ring(r: &mut Reader<'_>) -> Result<RingId, Malformed> {
     Ok(RingId { seq: r.u64("a ring's sequence")?, rep: Node(r.u32("a representative")?) })
 }
 
@@ -68,7 +63,7 @@ pub(crate) fn put_nodes<'a>(w: &mut Writer, nodes: impl Iterator<Item = &'a Node
     w
 }
 
-pub(crate) fn nodes(r: &mut Reader<'_>) -> Result<BTreeSet<Node>, Malformed> {
+pub(crate) fn read_nodes(r: &mut Reader<'_>) -> Result<BTreeSet<Node>, Malformed> {
     let count = r.u8("a number of nodes")?;
     if usize::from(count) > MAX_NODES {
         return Err(r.refuse("at most 64 nodes"));
@@ -77,34 +72,33 @@ pub(crate) fn nodes(r: &mut Reader<'_>) -> Result<BTreeSet<Node>, Malformed> {
 }
 
 impl ViewEvent {
-    /// The body of the event.
     pub fn encode(&self) -> Vec<u8> {
         let mut w = Writer::new();
         put_nodes(put_ring(&mut w, self.ring).u8(self.quorate.into()), self.members.iter());
         w.finish()
     }
 
-    /// Reads the body of the event.
     pub fn decode(body: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(body);
-        let event =
-            Self { ring: ring(&mut r)?, quorate: r.u8("a flag")? != 0, members: nodes(&mut r)? };
+        let event = Self {
+            ring: read_ring(&mut r)?,
+            quorate: r.u8("a flag")? != 0,
+            members: read_nodes(&mut r)?,
+        };
         r.end()?;
         Ok(event)
     }
 }
 
 impl DeliverEvent {
-    /// The body of the event.
     pub fn encode(&self) -> Vec<u8> {
         put_ring(&mut Writer::new(), self.ring).u32(self.sender.0).blob(&self.bytes).finish()
     }
 
-    /// Reads the body of the event.
     pub fn decode(body: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(body);
         let event = Self {
-            ring: ring(&mut r)?,
+            ring: read_ring(&mut r)?,
             sender: Node(r.u32("a sender")?),
             bytes: r.blob(MAX_MESSAGE, "a message")?.to_vec(),
         };
@@ -113,16 +107,15 @@ impl DeliverEvent {
     }
 }
 
-/// The body of [`MCAST`]: the ring for which the message was decided, and the
-/// message.
+/// Encodes the body of [`MCAST`]. `ring` is the view on which the client based the message.
 pub fn encode_mcast(ring: RingId, bytes: &[u8]) -> Vec<u8> {
     put_ring(&mut Writer::new(), ring).blob(bytes).finish()
 }
 
-/// Reads the body of [`MCAST`].
+/// Decodes the body of [`MCAST`].
 pub fn decode_mcast(body: &[u8]) -> Result<(RingId, Vec<u8>), Malformed> {
     let mut r = Reader::new(body);
-    let request = (ring(&mut r)?, r.blob(MAX_MESSAGE, "a message")?.to_vec());
+    let request = (read_ring(&mut r)?, r.blob(MAX_MESSAGE, "a message")?.to_vec());
     r.end()?;
     Ok(request)
 }

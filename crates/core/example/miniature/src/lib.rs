@@ -1,15 +1,12 @@
-//! A cluster in miniature.
+//! A small example cluster that shows how Systole's daemons are written.
 //!
-//! The worked example that every later daemon follows, and the first citizen of
-//! simulator, recorder and process driver: [`ring::Ring`] is a membership
-//! daemon, [`keeper::Keeper`] keeps one resource running on one node. They are
-//! small enough to read in one sitting and still have what makes the real ones
-//! hard: views agreed by promise and commit, a sequence made durable before it
-//! is used, ordered messages that nodes going together deliver alike, quorum,
-//! fencing before anything starts elsewhere, slow work beside the loop.
+//! [`ring::Ring`] is a membership daemon, and [`keeper::Keeper`] keeps one resource running on one
+//! node. Both are sans-I/O cores that run in the simulator, in `miniatured`, and from a recording.
+//! They are short, but solve the same problems as the real daemons: agreeing on a membership,
+//! persisting a ring's sequence before it is used, delivering messages in one order across
+//! membership changes, quorum, fencing before recovery, and running slow work as a job.
 //!
-//! `docs/spec/miniature.md` numbers the requirements that the code cites, and
-//! [`MUTANTS`] lists the mistakes that the campaign plants in it.
+//! `docs/spec/miniature.md` defines the requirements that the code cites.
 //!
 //! ```text
 //!  keeper n1 ──libqb── ring n1 ──datagrams── ring n2 ──libqb── keeper n2
@@ -21,7 +18,7 @@ pub mod keeper;
 pub mod ring;
 mod setup;
 
-/// The planted mistakes: two for each requirement marked safety.
+/// The mutants that the simulator's campaign must detect: two for each safety requirement.
 pub const MUTANTS: &[&str] = &[
     "MIN-1/remove",
     "MIN-1/weaken",

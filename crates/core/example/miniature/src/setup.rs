@@ -1,5 +1,5 @@
-//! What a daemon of the miniature was made from, in bytes: the flight recorder
-//! keeps them, so that replay can begin at process start.
+//! Encodes the daemons' configurations. The flight recorder stores them, so that a replay can begin
+//! at process start.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,13 +10,12 @@ use sansio::wire::{Reader, Writer};
 use crate::ipc::MAX_NODES;
 use crate::{keeper, ring};
 
-/// No name, path or address in a setup is longer.
+/// The maximum length of a name, path or address.
 const MAX_TEXT: usize = 4096;
-/// More than any stored state of a ring has.
+/// The maximum length of the stored sequence file.
 const MAX_STORED: usize = 64;
 
 impl ring::Config {
-    /// The bytes for the recorder.
     pub fn encode(&self) -> Vec<u8> {
         let mut w = Writer::new();
         w.u32(self.node.0).u64(self.epoch);
@@ -28,7 +27,6 @@ impl ring::Config {
         w.blob(self.stored.as_deref().unwrap_or_default()).finish()
     }
 
-    /// What was recorded.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut r = Reader::new(bytes);
         let (node, epoch) = (Node(r.u32("a node")?), r.u64("an epoch")?);
@@ -46,7 +44,6 @@ impl ring::Config {
 }
 
 impl keeper::Config {
-    /// The bytes for the recorder.
     pub fn encode(&self) -> Vec<u8> {
         let mut w = Writer::new();
         w.u32(self.node.0).u32(u32::try_from(self.all.len()).expect("a cluster is small"));
@@ -56,7 +53,6 @@ impl keeper::Config {
         w.text(&self.service).text(&self.rsc).text(&self.agent).text(&self.fence_agent).finish()
     }
 
-    /// What was recorded.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut r = Reader::new(bytes);
         let node = Node(r.u32("a node")?);

@@ -1,12 +1,12 @@
-//! The resource on this node: one call of its agent at a time.
+//! Runs the resource agent on this node, one action at a time.
 
 use sansio::Mono;
 use sansio::edge::{Care, Child, ChildEvent, Level, Output, Spawn};
 
 use super::message::{Message, Status};
-use super::{AGENT_TIMEOUT, Keeper, RETRY, Timer};
+use super::{AGENT_TIMEOUT, Keeper, RETRY_DELAY, Timer};
 
-/// A call of the agent.
+/// An action of the resource agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Task {
     Monitor,
@@ -24,76 +24,82 @@ impl Task {
     }
 }
 
-/// How the resource stands here, and what is under way with it.
+/// The local state of the resource, and the action in flight.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Agent {
-    known: Status,
-    call: Option<(Child, Task)>,
-    /// A stop was asked for during another call.
-    stop_next: bool,
+    /// The status after the last completed action.
+    last_status: Status,
+    in_flight: Option<(Child, Task)>,
+    /// Whether a stop was requested while another action was in flight.
+    is_stop_queued: bool,
 }
 
 impl Default for Agent {
     fn default() -> Self {
-        Self { known: Status::Unknown, call: None, stop_next: false }
+        Self { last_status: Status::Unknown, in_flight: None, is_stop_queued: false }
     }
 }
 
 impl Agent {
-    /// What this node tells others.
+    /// The status that this node reports to the other keepers.
     pub fn status(&self) -> Status {
-        match self.call {
+        match self.in_flight {
             Some((_, Task::Start | Task::Stop)) => Status::Changing,
-            Some((_, Task::Monitor)) | None => self.known,
+            Some((_, Task::Monitor)) | None => self.last_status,
         }
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.call.is_none()
+        self.in_flight.is_none()
     }
 
     pub(super) fn task(&self) -> Option<Task> {
-        self.call.map(|(_, task)| task)
+        self.in_flight.map(|(_, task)| task)
     }
 }
 
 impl Keeper {
-    /// [MIN-8] A new keeper doesn't know what an earlier one left behind.
+    /// [MIN-8] Probes the resource at startup, because an earlier keeper may have left it running.
     pub(super) fn probe(&mut self) {
         if sansio::mutant::active("MIN-8/remove") {
-            self.agent.known = Status::Stopped;
+            self.agent.last_status = Status::Stopped;
             return;
         }
-        self.call(Task::Monitor);
+        self.run_agent(Task::Monitor);
     }
 
-    /// Starts the resource, as the coordinator of the current ring asks.
+    /// Starts the resource on the coordinator's request. If that is not possible now, the retry
+    /// timer reports the real status, so that the coordinator decides again.
     pub(super) fn start(&mut self, now: Mono) {
         let quorate = self.board.as_ref().is_some_and(|board| board.quorate);
-        if quorate && self.agent.is_idle() && self.agent.known == Status::Stopped && !self.stopping
+        if quorate
+            && self.agent.is_idle()
+            && self.agent.last_status == Status::Stopped
+            && !self.stopping
         {
-            self.call(Task::Start);
+            self.run_agent(Task::Start);
         } else {
-            self.timers.arm_if_idle(Timer::Retry, now + RETRY);
+            self.timers.arm_if_idle(Timer::Retry, now + RETRY_DELAY);
         }
     }
 
-    /// Stops the resource if it may be active.
+    /// Stops the resource if it may be active. If an action is in flight, the stop follows it.
     pub(super) fn stop_resource(&mut self, why: &str) {
         if !self.agent.is_idle() {
-            self.agent.stop_next = true;
+            self.agent.is_stop_queued = true;
             return;
         }
-        if matches!(self.agent.known, Status::Running | Status::Failed) {
+        if matches!(self.agent.last_status, Status::Running | Status::Failed) {
             let text = format!("Stopping {} because {why}", self.config.rsc);
             self.log(Level::Notice, text);
-            self.call(Task::Stop);
+            self.run_agent(Task::Stop);
         }
     }
 
-    fn call(&mut self, task: Task) {
+    fn run_agent(&mut self, task: Task) {
+        debug_assert!(self.agent.is_idle(), "only one action runs at a time");
         let child = self.next_child();
-        self.agent.call = Some((child, task));
+        self.agent.in_flight = Some((child, task));
         self.out.push(Output::Spawn(Spawn {
             child,
             program: self.config.agent.clone(),
@@ -106,9 +112,9 @@ impl Keeper {
         }));
     }
 
-    pub(super) fn agent_done(&mut self, now: Mono, child: Child, event: &ChildEvent) {
-        let Some((_, task)) = self.agent.call.filter(|(c, _)| *c == child) else { return };
-        self.agent.call = None;
+    pub(super) fn on_agent_exit(&mut self, now: Mono, child: Child, event: &ChildEvent) {
+        let Some((_, task)) = self.agent.in_flight.filter(|(c, _)| *c == child) else { return };
+        self.agent.in_flight = None;
         let code = match event {
             ChildEvent::Exited { code, .. } => Some(*code),
             ChildEvent::SpawnFailed { .. }
@@ -116,17 +122,17 @@ impl Keeper {
             | ChildEvent::Signalled { .. }
             | ChildEvent::TimedOut { .. } => None,
         };
-        self.agent.known = self.outcome(task, code);
+        self.agent.last_status = self.status_after(task, code);
         let text = format!("{} of {}: {event:?}", task.name(), self.config.rsc);
         self.log(Level::Info, text);
-        let unsure = task != Task::Stop && self.agent.known == Status::Failed;
-        if std::mem::take(&mut self.agent.stop_next) || unsure {
+        let may_be_active = task != Task::Stop && self.agent.last_status == Status::Failed;
+        if std::mem::take(&mut self.agent.is_stop_queued) || may_be_active {
             self.stop_resource("its last action failed or was superseded");
         }
         if self.agent.is_idle() {
             let status = self.agent.status();
-            self.tell(&Message::Report(status));
-            self.timers.arm_if_idle(Timer::Retry, now + RETRY);
+            self.multicast(&Message::Report(status));
+            self.timers.arm_if_idle(Timer::Retry, now + RETRY_DELAY);
         }
         if self.stopping {
             self.stop_resource("the node is leaving the cluster");
@@ -134,10 +140,10 @@ impl Keeper {
         }
     }
 
-    fn outcome(&self, task: Task, code: Option<i32>) -> Status {
+    fn status_after(&self, task: Task, code: Option<i32>) -> Status {
         match (task, code) {
             (Task::Monitor, Some(7)) => Status::Stopped,
-            // It answered neither yes nor no: only a stop makes it certain.
+            // The probe's result is unclear, so the resource may be active until a stop succeeds.
             (Task::Monitor, _) if code != Some(0) => {
                 if sansio::mutant::active("MIN-8/weaken") {
                     Status::Stopped

@@ -1,4 +1,5 @@
-//! What all keepers of a ring know alike, and what follows from it.
+//! The state that the keepers of a ring replicate, and the scheduling decision that follows from
+//! it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,23 +10,24 @@ use sansio::{Cancel, Job};
 use super::message::{Message, Status};
 use crate::ipc::{self, ViewEvent};
 
-/// The shared state of one ring: a function of the ring's members and of the
-/// messages delivered in it, so that the same count of messages means the same
-/// board everywhere.
+/// The replicated state of one ring. It depends only on the ring's members and on the messages
+/// delivered in it, so all keepers have equal boards after the same number of messages.
+///
+/// Recordings hash the `Debug` text of a [`Plan`], so the names of these fields are stored data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Board {
     pub(super) ring: RingId,
     pub(super) quorate: bool,
     pub(super) members: BTreeSet<Node>,
-    /// Every node of the cluster.
+    /// All configured nodes.
     pub(super) all: BTreeSet<Node>,
-    /// Each member's resource, from its hello on.
+    /// The resource's status on each member that has reported one.
     pub(super) status: BTreeMap<Node, Status>,
-    /// Nodes that every hello so far has called down.
+    /// The nodes that every `Hello` so far has listed as down. `None` before the first `Hello`.
     pub(super) agreed_down: Option<BTreeSet<Node>>,
-    /// Nodes fenced or gone in good order in this ring.
+    /// The nodes that were fenced or left cleanly during this ring.
     pub(super) down: BTreeSet<Node>,
-    /// Messages delivered in this ring.
+    /// The number of messages delivered in this ring.
     pub(super) count: u64,
 }
 
@@ -43,12 +45,13 @@ impl Board {
         }
     }
 
-    /// The lowest member decides.
+    /// The member with the lowest ID.
     pub(super) fn coordinator(&self) -> Option<Node> {
         self.members.first().copied()
     }
 
-    /// Takes the next message; false when it asks for what is no longer so.
+    /// Applies the next delivered message. Returns false if it is a stale request that must be
+    /// ignored.
     pub(super) fn apply(&mut self, sender: Node, message: &Message) -> bool {
         self.count += 1;
         match message {
@@ -56,20 +59,20 @@ impl Board {
                 self.status.insert(sender, *status);
                 let agreed = self.agreed_down.take();
                 self.agreed_down = Some(match agreed {
-                    // One member that missed a node's return is enough to be wrong
-                    // about it, so all must agree [MIN-5].
+                    // [MIN-5] A member may have missed the node's return, so the node counts as
+                    // down only if all members agree.
                     Some(agreed) => &agreed & down,
                     None => down.clone(),
                 });
             }
-            Message::Place(node) => {
-                // Sent before its sender knew what all know now.
+            Message::Start(node) => {
+                // The coordinator sent this before it learned that another node has the resource.
                 if self.holders().any(|holder| holder != *node) {
                     return false;
                 }
                 self.status.insert(*node, Status::Changing);
             }
-            Message::Clear(_) => {}
+            Message::Stop(_) => {}
             Message::Report(status) => {
                 self.status.insert(sender, *status);
             }
@@ -85,21 +88,21 @@ impl Board {
         true
     }
 
-    /// Where the resource is, or may be, active.
+    /// The nodes on which the resource is or may be active.
     fn holders(&self) -> impl Iterator<Item = Node> {
         let may_run = |status: &Status| !matches!(status, Status::Stopped | Status::Unknown);
         self.status.iter().filter(move |(_, status)| may_run(status)).map(|(node, _)| *node)
     }
 
-    /// Nodes that are known to run nothing: all members say so, or it was seen
-    /// to in this ring. A member may be among them, on its way out.
+    /// The nodes that cannot be running the resource: all members agree that they are down, or they
+    /// were fenced or left during this ring. This includes members that are leaving.
     pub(super) fn known_down(&self) -> BTreeSet<Node> {
         let agreed = self.agreed_down.clone().unwrap_or_default();
         let agreed: BTreeSet<Node> = &agreed - &self.members;
         &agreed | &self.down
     }
 
-    /// [MIN-5] Lost nodes that could still run something.
+    /// [MIN-5] The lost nodes that could still be running the resource.
     pub(super) fn unclean(&self) -> BTreeSet<Node> {
         if sansio::mutant::active("MIN-5/remove") {
             return BTreeSet::new();
@@ -108,20 +111,20 @@ impl Board {
         &lost - &self.known_down()
     }
 
-    /// [MIN-7] Whether every member has said how its resource stands.
+    /// [MIN-7] Whether every member has reported a known status.
     fn is_complete(&self) -> bool {
-        let heard = self.status.len();
+        let reported = self.status.len();
         if sansio::mutant::active("MIN-7/remove") {
-            return heard > 0;
+            return reported > 0;
         }
         if sansio::mutant::active("MIN-7/weaken") {
-            return heard * 2 > self.members.len();
+            return reported * 2 > self.members.len();
         }
         let known = |node: &Node| self.status.get(node).is_some_and(|s| *s != Status::Unknown);
         self.members.iter().all(known)
     }
 
-    /// A digest of all that the board says: 64-bit FNV-1a, in hexadecimal.
+    /// A digest of the board for the `state` checker: 64-bit FNV-1a, in hexadecimal.
     pub(super) fn digest(&self) -> String {
         let mut w = Writer::new();
         ipc::put_ring(&mut w, self.ring).u8(self.quorate.into()).u64(self.count);
@@ -137,17 +140,16 @@ impl Board {
 /// What the coordinator should do next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// Nothing, for this reason.
+    /// Do nothing, for this reason.
     Wait(&'static str),
-    /// Fence these nodes.
     Fence(BTreeSet<Node>),
-    /// Start the resource there.
-    Place(Node),
-    /// Stop the resource there: it is active in two places.
-    Clear(Node),
+    /// Start the resource on this node.
+    Start(Node),
+    /// Stop the resource on this node, because it is active on another one too.
+    Stop(Node),
 }
 
-/// The slow work of a keeper: deciding, from a copy of the board.
+/// The keeper's scheduling job, which computes a [`Decision`] from a snapshot of the board.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan(pub Board);
 
@@ -179,12 +181,12 @@ fn decide(board: &Board) -> Decision {
     match board.holders().collect::<Vec<_>>().as_slice() {
         [] => place(board),
         [_] => Decision::Wait("the resource is already placed"),
-        [_, rest @ ..] => Decision::Clear(rest[0]),
+        [_, rest @ ..] => Decision::Stop(rest[0]),
     }
 }
 
 fn place(board: &Board) -> Decision {
     let leaving = board.known_down();
     let candidate = board.members.iter().find(|node| !leaving.contains(node));
-    candidate.map_or(Decision::Wait("every member is leaving"), |node| Decision::Place(*node))
+    candidate.map_or(Decision::Wait("every member is leaving"), |node| Decision::Start(*node))
 }

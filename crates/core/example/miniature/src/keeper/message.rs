@@ -1,4 +1,4 @@
-//! What keepers tell each other, in order, through the ring.
+//! The messages that keepers multicast to each other through the ring.
 
 use std::collections::BTreeSet;
 
@@ -7,18 +7,17 @@ use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::ipc;
 
-/// How the resource stands on a node.
+/// The status of the resource on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Status {
-    /// Not known yet: a probe is under way.
+    /// The probe has not completed.
     Unknown,
-    /// Not active, for sure.
+    /// Certainly inactive.
     Stopped,
-    /// Being started or stopped: may be active.
+    /// A start or stop is in flight, so it may be active.
     Changing,
-    /// Active.
     Running,
-    /// A stop has failed: may be active, and only fencing helps.
+    /// An action failed, so it may be active. The coordinator fences a node that reports this.
     Failed,
 }
 
@@ -43,18 +42,18 @@ impl Status {
 /// An ordered message between keepers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Message {
-    /// First word in a new ring: how the resource stands here, and which nodes
-    /// the sender knows to be down for good.
+    /// A keeper's first message in a ring: its status, and the nodes that it knows were fenced or
+    /// left cleanly.
     Hello { status: Status, down: BTreeSet<Node> },
-    /// The coordinator wants the resource started there.
-    Place(Node),
-    /// The coordinator wants the resource stopped there.
-    Clear(Node),
-    /// The sender's resource stands so now.
+    /// The coordinator requests a start on this node.
+    Start(Node),
+    /// The coordinator requests a stop on this node.
+    Stop(Node),
+    /// The sender's status has changed.
     Report(Status),
     /// The coordinator has fenced this node.
     Fenced(Node),
-    /// The sender has stopped its resource and is about to end.
+    /// The sender has stopped its resource and is about to exit.
     Leaving,
 }
 
@@ -65,10 +64,10 @@ impl Message {
             Message::Hello { status, down } => {
                 ipc::put_nodes(w.u8(0).u8(status.code()), down.iter());
             }
-            Message::Place(node) => {
+            Message::Start(node) => {
                 w.u8(1).u32(node.0);
             }
-            Message::Clear(node) => {
+            Message::Stop(node) => {
                 w.u8(2).u32(node.0);
             }
             Message::Report(status) => {
@@ -87,9 +86,9 @@ impl Message {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
         let message = match r.u8("a kind")? {
-            0 => Message::Hello { status: status(&mut r)?, down: ipc::nodes(&mut r)? },
-            1 => Message::Place(Node(r.u32("a node")?)),
-            2 => Message::Clear(Node(r.u32("a node")?)),
+            0 => Message::Hello { status: status(&mut r)?, down: ipc::read_nodes(&mut r)? },
+            1 => Message::Start(Node(r.u32("a node")?)),
+            2 => Message::Stop(Node(r.u32("a node")?)),
             3 => Message::Report(status(&mut r)?),
             4 => Message::Fenced(Node(r.u32("a node")?)),
             5 => Message::Leaving,
@@ -113,8 +112,8 @@ mod tests {
     fn every_message_comes_back_and_damage_is_refused() {
         let messages = [
             Message::Hello { status: Status::Running, down: BTreeSet::from([Node(2), Node(3)]) },
-            Message::Place(Node(1)),
-            Message::Clear(Node(1)),
+            Message::Start(Node(1)),
+            Message::Stop(Node(1)),
             Message::Report(Status::Failed),
             Message::Fenced(Node(7)),
             Message::Leaving,

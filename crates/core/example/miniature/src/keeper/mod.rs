@@ -1,9 +1,9 @@
-//! The resource daemon of the miniature.
+//! The keeper, which is the miniature's resource manager.
 //!
-//! One keeper on each node; together they keep one resource active on exactly
-//! one node of a quorate ring. The lowest member coordinates: once every member
-//! has said how its resource stands, it has lost nodes fenced, and only then
-//! places the resource. Whoever loses quorum stops its own.
+//! Each node runs one keeper. Together they keep one resource active on exactly one node of a
+//! quorate ring. The member with the lowest ID is the coordinator. It waits for the status of every
+//! member, fences the lost nodes, and only then starts the resource. A node that loses quorum stops
+//! the resource itself.
 //!
 //! Requirements (docs/spec/miniature.md): MIN-5 to MIN-8.
 
@@ -34,67 +34,69 @@ use agent::Task;
 use message::Message;
 pub use message::Status;
 
-/// How long a keeper goes on without a quorate ring before it stops its resource.
-pub const GRACE: Duration = Duration::from_millis(1500);
-/// How long an agent may take, the fence agent included.
+/// How long a keeper leaves its resource running without a quorate ring.
+pub const NO_QUORUM_GRACE: Duration = Duration::from_millis(1500);
+/// The timeout of the resource agent and of the fence agent.
 pub const AGENT_TIMEOUT: Duration = Duration::from_secs(5);
-const RECONNECT: Duration = Duration::from_millis(200);
-const RETRY: Duration = Duration::from_millis(500);
-const FAREWELL: Duration = Duration::from_secs(2);
+const RECONNECT_DELAY: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+/// How long a keeper that shuts down waits for the delivery of its own `Leaving` message.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Messages that wait for the ring's service to take them.
-const UNSENT: usize = 64;
-/// Worst case of one handler.
-const OUTBOX: usize = 256;
+/// How many messages may wait for a blocked connection. Beyond that, the oldest is dropped.
+const MAX_UNSENT: usize = 64;
+/// An upper bound on the outputs of one input or timeout.
+const MAX_OUTPUTS: usize = 256;
 
 sansio::timers! {
-    /// The keeper's timers.
     pub enum Timer {
-        /// Connect to the ring again.
+        /// Reconnect to the ring daemon.
         Reconnect => "keeper-reconnect",
-        /// Without quorum for long enough.
+        /// The node has had no quorate ring for [`NO_QUORUM_GRACE`].
         Grace => "keeper-grace",
-        /// Decide, fence or send again.
+        /// Repeat a status report, a decision or a fencing.
         Retry => "keeper-retry",
-        /// Nobody has confirmed that we leave.
-        Farewell => "keeper-farewell",
+        /// The node's own `Leaving` message was not delivered in time.
+        LeaveTimeout => "keeper-farewell",
     }
 }
 
-/// What a keeper is told at its start.
+/// The keeper's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// This node.
+    /// The local node.
     pub node: Node,
-    /// Every node of the cluster.
+    /// All configured nodes.
     pub all: BTreeSet<Node>,
-    /// The ring's local service.
+    /// The name of the ring daemon's IPC service.
     pub service: String,
     /// The resource's name.
     pub rsc: String,
-    /// Program called with `start`, `stop` or `monitor` and the resource's name;
-    /// `monitor` exits 0 when active, 7 when not, as OCF agents do.
+    /// The resource agent. Its arguments are `start`, `stop` or `monitor`, and the resource's name.
+    /// As in OCF, `monitor` exits with 0 if the resource is active and with 7 if it is not.
     pub agent: String,
-    /// Fence agent: reads `action=reboot` and `port=n2` on standard input.
+    /// The fence agent. It reads `action=reboot` and `port=n2` from stdin.
     pub fence_agent: String,
 }
 
-/// The resource daemon.
+/// The keeper's core.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Keeper {
     config: Config,
-    /// The current or next connection to the ring.
+    /// The current connection to the ring daemon, or the ID of the next one.
     conn: Conn,
     connected: bool,
     blocked: bool,
     unsent: VecDeque<(RingId, Vec<u8>)>,
+    /// `None` while the node is in no ring.
     board: Option<Board>,
-    /// Nodes known to be down when the last ring ended.
+    /// The nodes that were known to be down when the last ring ended.
     carried_down: BTreeSet<Node>,
     agent: Agent,
-    children: u64,
+    /// The number of child processes spawned so far.
+    child_count: u64,
     planning: JobSlot,
-    /// Under way: which node is being fenced, for which ring.
+    /// The fencing in flight: the agent's process, the target, and the ring in which it began.
     fencing: Option<(Child, Node, RingId)>,
     stopping: bool,
     timers: TimerTable<Timer>,
@@ -103,8 +105,7 @@ pub struct Keeper {
 }
 
 impl Keeper {
-    /// A keeper that has just come up, and first of all looks whether the
-    /// resource is active here [MIN-8].
+    /// Creates a keeper, which immediately probes the resource [MIN-8].
     pub fn new(now: Now, config: Config) -> Self {
         let mut keeper = Self {
             config,
@@ -115,16 +116,16 @@ impl Keeper {
             board: None,
             carried_down: BTreeSet::new(),
             agent: Agent::default(),
-            children: 0,
+            child_count: 0,
             planning: JobSlot::default(),
             fencing: None,
             stopping: false,
             timers: TimerTable::new(),
             last_timer: None,
-            out: Outbox::with_bound(OUTBOX),
+            out: Outbox::with_bound(MAX_OUTPUTS),
         };
         keeper.out.push(Output::Ready);
-        keeper.timers.arm(Timer::Grace, now.mono + GRACE);
+        keeper.timers.arm(Timer::Grace, now.mono + NO_QUORUM_GRACE);
         keeper.connect();
         keeper.probe();
         keeper
@@ -145,14 +146,14 @@ impl Keeper {
     }
 
     fn next_child(&mut self) -> Child {
-        self.children += 1;
-        Child(self.children)
+        self.child_count += 1;
+        Child(self.child_count)
     }
 
-    /// Sends a message that was decided for the current ring.
-    fn tell(&mut self, message: &Message) {
+    /// Multicasts a message in the current ring. Without a ring, it is dropped.
+    fn multicast(&mut self, message: &Message) {
         let Some(board) = &self.board else { return };
-        if self.unsent.len() >= UNSENT {
+        if self.unsent.len() >= MAX_UNSENT {
             self.unsent.pop_front();
         }
         self.unsent.push_back((board.ring, message.encode()));
@@ -166,18 +167,18 @@ impl Keeper {
         }
     }
 
-    fn frame(&mut self, now: Mono, frame: &Frame) {
+    fn on_frame(&mut self, now: Mono, frame: &Frame) {
         let result = match (frame.channel, frame.id) {
-            (Channel::Event, VIEW) => ViewEvent::decode(&frame.body).map(|v| self.view(now, v)),
+            (Channel::Event, VIEW) => ViewEvent::decode(&frame.body).map(|v| self.on_view(now, v)),
             (Channel::Event, DELIVER) => {
-                DeliverEvent::decode(&frame.body).map(|d| self.delivered(now, &d))
+                DeliverEvent::decode(&frame.body).map(|d| self.on_deliver(now, &d))
             }
             (Channel::Event, GATHERING) => {
-                self.ring_ended(now);
+                self.leave_ring(now);
                 Ok(())
             }
             (Channel::Response, MCAST) if frame.error != 0 => {
-                self.refused(now, frame.error);
+                self.on_multicast_rejected(now, frame.error);
                 Ok(())
             }
             _ => Ok(()),
@@ -187,41 +188,41 @@ impl Keeper {
         }
     }
 
-    /// A message was not taken: what it said is said again, if still true.
-    fn refused(&mut self, now: Mono, error: i32) {
+    /// The ring daemon rejected a message. The retry timer sends it again if it still applies.
+    fn on_multicast_rejected(&mut self, now: Mono, error: i32) {
         self.log(Level::Info, format!("The ring refused a message (error {error})"));
-        self.timers.arm_if_idle(Timer::Retry, now + RETRY);
+        self.timers.arm_if_idle(Timer::Retry, now + RETRY_DELAY);
     }
 
-    fn ring_ended(&mut self, now: Mono) {
+    fn leave_ring(&mut self, now: Mono) {
         if let Some(board) = self.board.take() {
             self.carried_down = &board.known_down() - &BTreeSet::from([self.config.node]);
-            self.timers.arm_if_idle(Timer::Grace, now + GRACE);
+            self.timers.arm_if_idle(Timer::Grace, now + NO_QUORUM_GRACE);
         }
         self.unsent.clear();
     }
 
-    fn view(&mut self, now: Mono, view: ViewEvent) {
-        self.ring_ended(now);
+    fn on_view(&mut self, now: Mono, view: ViewEvent) {
+        self.leave_ring(now);
         let quorate = view.quorate;
-        // Who is back is not down, whatever was known of an earlier life.
+        // A node that has rejoined is no longer down.
         let down = &self.carried_down - &view.members;
         self.carried_down.clone_from(&down);
         self.board = Some(Board::new(view, self.config.all.clone()));
         if quorate {
             self.timers.disarm(Timer::Grace);
         } else {
-            self.timers.arm_if_idle(Timer::Grace, now + GRACE);
+            self.timers.arm_if_idle(Timer::Grace, now + NO_QUORUM_GRACE);
         }
         self.timers.disarm(Timer::Retry);
         let status = self.agent.status();
-        self.tell(&Message::Hello { status, down });
+        self.multicast(&Message::Hello { status, down });
         if self.stopping {
             self.leave_if_stopped(now);
         }
     }
 
-    fn delivered(&mut self, now: Mono, event: &DeliverEvent) {
+    fn on_deliver(&mut self, now: Mono, event: &DeliverEvent) {
         let Some(board) = self.board.as_mut().filter(|board| board.ring == event.ring) else {
             return;
         };
@@ -232,28 +233,30 @@ impl Keeper {
                 return self.log(Level::Error, text);
             }
         };
-        let stands = board.apply(event.sender, &message);
+        let is_valid = board.apply(event.sender, &message);
         let state = Event::State {
             version: (board.ring.seq, u64::from(board.ring.rep.0), board.count),
             digest: board.digest(),
         };
         self.out.push(Output::Observe(state));
-        if stands {
-            self.act_on(now, event.sender, &message);
+        if is_valid {
+            self.execute(now, event.sender, &message);
         }
         self.plan(now);
     }
 
-    /// What a message asks of this node.
-    fn act_on(&mut self, now: Mono, sender: Node, message: &Message) {
-        let me = self.config.node;
+    /// Executes what a delivered message requests of this node.
+    fn execute(&mut self, now: Mono, sender: Node, message: &Message) {
+        let local_node = self.config.node;
         match message {
-            Message::Place(node) if *node == me => self.start(now),
-            Message::Clear(node) if *node == me => self.stop_resource("it is active elsewhere"),
-            Message::Leaving if sender == me => self.exit(),
+            Message::Start(node) if *node == local_node => self.start(now),
+            Message::Stop(node) if *node == local_node => {
+                self.stop_resource("it is active elsewhere");
+            }
+            Message::Leaving if sender == local_node => self.exit(),
             Message::Hello { .. }
-            | Message::Place(_)
-            | Message::Clear(_)
+            | Message::Start(_)
+            | Message::Stop(_)
             | Message::Report(_)
             | Message::Fenced(_)
             | Message::Leaving => {}
@@ -264,7 +267,7 @@ impl Keeper {
         self.board.as_ref().and_then(Board::coordinator) == Some(self.config.node)
     }
 
-    /// Asks for a decision, unless one is being made or is being carried out.
+    /// Starts a scheduling job on the coordinator, unless a job or a fencing is in flight.
     fn plan(&mut self, now: Mono) {
         if !self.is_coordinator() || self.fencing.is_some() {
             return;
@@ -272,11 +275,11 @@ impl Keeper {
         let Some(board) = self.board.clone() else { return };
         match self.planning.start(board.count) {
             Some(id) => self.out.push(Output::Job { id, job: Plan(board) }),
-            None => self.timers.arm_if_idle(Timer::Retry, now + RETRY),
+            None => self.timers.arm_if_idle(Timer::Retry, now + RETRY_DELAY),
         }
     }
 
-    fn planned(&mut self, now: Mono, id: JobId, decision: Decision) {
+    fn on_decision(&mut self, now: Mono, id: JobId, decision: Decision) {
         let count = self.board.as_ref().map_or(0, |board| board.count);
         if !self.planning.finish(id, count) || !self.is_coordinator() {
             return self.plan(now);
@@ -290,11 +293,11 @@ impl Keeper {
                     self.fence(*node);
                 }
             }
-            Decision::Place(node) => {
+            Decision::Start(node) => {
                 self.log(Level::Notice, format!("Starting {} on {node}", self.config.rsc));
-                self.tell(&Message::Place(node));
+                self.multicast(&Message::Start(node));
             }
-            Decision::Clear(node) => self.tell(&Message::Clear(node)),
+            Decision::Stop(node) => self.multicast(&Message::Stop(node)),
         }
     }
 
@@ -318,9 +321,9 @@ impl Keeper {
         }));
     }
 
-    /// The fence agent has ended. Its success counts only in the ring for which
-    /// it was asked: in another one the node may have been back in between.
-    fn fenced(&mut self, now: Mono, event: &ChildEvent) {
+    /// Handles the exit of the fence agent. A success counts only in the ring in which the fencing
+    /// began, because the target may have rejoined since [MIN-5].
+    fn on_fence_agent_exit(&mut self, now: Mono, event: &ChildEvent) {
         let Some((_, node, ring)) = self.fencing.take() else { return };
         let ok = matches!(event, ChildEvent::Exited { code: 0, .. })
             || sansio::mutant::active("MIN-5/weaken");
@@ -333,22 +336,22 @@ impl Keeper {
             self.log(Level::Error, text);
         }
         if ok && current {
-            self.tell(&Message::Fenced(node));
+            self.multicast(&Message::Fenced(node));
         }
-        self.timers.arm_if_idle(Timer::Retry, now + RETRY);
+        self.timers.arm_if_idle(Timer::Retry, now + RETRY_DELAY);
     }
 
-    /// [MIN-6] Without a quorate ring for long enough: others may be about to
-    /// fence this node and start the resource.
-    fn grace_over(&mut self, now: Mono) {
+    /// [MIN-6] Stops the resource after too long without a quorate ring, because the other nodes
+    /// may be about to fence this one and start the resource.
+    fn on_grace_expired(&mut self, now: Mono) {
         if sansio::mutant::active("MIN-6/remove") {
             return;
         }
         if sansio::mutant::active("MIN-6/weaken") && self.board.is_some() {
-            return; // only a node without any ring stops
+            return; // The mutant stops the resource only if there is no ring at all.
         }
         self.stop_resource("there is no quorum");
-        self.timers.arm(Timer::Grace, now + GRACE);
+        self.timers.arm(Timer::Grace, now + NO_QUORUM_GRACE);
     }
 
     fn retry(&mut self, now: Mono) {
@@ -357,9 +360,9 @@ impl Keeper {
             let status = self.agent.status();
             if known.is_none() {
                 let down = self.carried_down.clone();
-                self.tell(&Message::Hello { status, down });
+                self.multicast(&Message::Hello { status, down });
             } else if known != Some(status) && self.agent.is_idle() {
-                self.tell(&Message::Report(status));
+                self.multicast(&Message::Report(status));
             }
         }
         if self.stopping {
@@ -368,15 +371,15 @@ impl Keeper {
         self.plan(now);
     }
 
-    fn closed(&mut self, now: Mono, why: &str) {
+    fn on_disconnect(&mut self, now: Mono, why: &str) {
         self.log(Level::Warning, format!("No connection to the ring ({why}): trying again"));
         self.connected = false;
         self.blocked = false;
-        self.ring_ended(now);
-        // What was known of other nodes was known to a ring that is gone.
+        self.leave_ring(now);
+        // Without a connection, the keeper could miss the return of a node that was down.
         self.carried_down.clear();
         self.conn = Conn(self.conn.0 + 1);
-        self.timers.arm(Timer::Reconnect, now + RECONNECT);
+        self.timers.arm(Timer::Reconnect, now + RECONNECT_DELAY);
     }
 
     fn stop(&mut self, now: Mono) {
@@ -392,19 +395,19 @@ impl Keeper {
         if self.board.is_none() {
             return self.exit();
         }
-        self.tell(&Message::Leaving);
-        self.timers.arm_if_idle(Timer::Farewell, now + FAREWELL);
+        self.multicast(&Message::Leaving);
+        self.timers.arm_if_idle(Timer::LeaveTimeout, now + LEAVE_TIMEOUT);
     }
 
     fn exit(&mut self) {
         self.out.push(Output::Exit { code: 0 });
     }
 
-    fn child(&mut self, now: Mono, child: Child, event: &ChildEvent) {
+    fn on_child_exit(&mut self, now: Mono, child: Child, event: &ChildEvent) {
         if self.fencing.as_ref().is_some_and(|(c, ..)| *c == child) {
-            self.fenced(now, event);
+            self.on_fence_agent_exit(now, event);
         } else {
-            self.agent_done(now, child, event);
+            self.on_agent_exit(now, child, event);
         }
     }
 }
@@ -420,19 +423,19 @@ impl Core for Keeper {
                 self.connected = true;
                 self.request(TRACK, FROM_START.to_vec());
             }
-            Input::Frame { conn, frame } if conn == self.conn => self.frame(mono, &frame),
-            Input::Closed { conn, why } if conn == self.conn => self.closed(mono, &why),
+            Input::Frame { conn, frame } if conn == self.conn => self.on_frame(mono, &frame),
+            Input::Closed { conn, why } if conn == self.conn => self.on_disconnect(mono, &why),
             Input::Blocked(conn) if conn == self.conn => self.blocked = true,
             Input::Writable(conn) if conn == self.conn => {
                 self.blocked = false;
                 self.send_unsent();
             }
-            Input::Child { child, event } => self.child(mono, child, &event),
-            Input::JobDone { id, outcome } => self.planned(mono, id, outcome),
+            Input::Child { child, event } => self.on_child_exit(mono, child, &event),
+            Input::JobDone { id, outcome } => self.on_decision(mono, id, outcome),
             Input::JobFailed { id, why } => {
                 self.log(Level::Warning, format!("Scheduling failed ({why}): retrying"));
                 self.planning.finish(id, 0);
-                self.timers.arm_if_idle(Timer::Retry, mono + RETRY);
+                self.timers.arm_if_idle(Timer::Retry, mono + RETRY_DELAY);
             }
             Input::Stop => self.stop(mono),
             Input::Connected { .. }
@@ -468,9 +471,9 @@ impl Core for Keeper {
         self.last_timer = Some(timer);
         match timer {
             Timer::Reconnect => self.connect(),
-            Timer::Grace => self.grace_over(now.mono),
+            Timer::Grace => self.on_grace_expired(now.mono),
             Timer::Retry => self.retry(now.mono),
-            Timer::Farewell => self.exit(),
+            Timer::LeaveTimeout => self.exit(),
         }
     }
 

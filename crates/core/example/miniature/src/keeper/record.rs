@@ -1,4 +1,4 @@
-//! Recording a keeper's inputs.
+//! Encodes a keeper's inputs for the flight recorder.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,8 @@ use sansio::{Elided, Record, RecordError, Recorded, Secrets};
 use super::{Decision, Keeper};
 use crate::ipc;
 
-const REASONS: &[&str] = &[
+/// The reasons of `Decision::Wait`. A recording stores the index.
+const WAIT_REASONS: &[&str] = &[
     "no quorum",
     "not every member has reported its resource status",
     "the resource is already placed",
@@ -18,7 +19,7 @@ const REASONS: &[&str] = &[
 ];
 
 impl Recorded for Keeper {
-    /// Nothing that reaches a keeper is secret: every field is kept.
+    /// A keeper receives no secrets, so every field is recorded.
     fn redact(input: &Input<Decision>, _: &mut Secrets) -> Record {
         edge::record(input, encode)
     }
@@ -39,16 +40,16 @@ fn encode(decision: &Decision) -> Vec<u8> {
     let mut w = Writer::new();
     match decision {
         Decision::Wait(why) => {
-            let known = REASONS.iter().position(|reason| reason == why);
+            let known = WAIT_REASONS.iter().position(|reason| reason == why);
             w.u8(0).u8(known.and_then(|at| u8::try_from(at).ok()).unwrap_or(u8::MAX));
         }
         Decision::Fence(nodes) => {
             ipc::put_nodes(w.u8(1), nodes.iter());
         }
-        Decision::Place(node) => {
+        Decision::Start(node) => {
             w.u8(2).u32(node.0);
         }
-        Decision::Clear(node) => {
+        Decision::Stop(node) => {
             w.u8(3).u32(node.0);
         }
     }
@@ -59,12 +60,12 @@ fn decode(bytes: &[u8]) -> Result<Decision, RecordError> {
     let mut r = Reader::new(bytes);
     let decision = match r.u8("a decision")? {
         0 => {
-            let reason = REASONS.get(usize::from(r.u8("a reason")?));
+            let reason = WAIT_REASONS.get(usize::from(r.u8("a reason")?));
             Decision::Wait(reason.ok_or_else(|| r.refuse("a reason that is known"))?)
         }
-        1 => Decision::Fence(ipc::nodes(&mut r)?.into_iter().collect::<BTreeSet<Node>>()),
-        2 => Decision::Place(Node(r.u32("a node")?)),
-        3 => Decision::Clear(Node(r.u32("a node")?)),
+        1 => Decision::Fence(ipc::read_nodes(&mut r)?.into_iter().collect::<BTreeSet<Node>>()),
+        2 => Decision::Start(Node(r.u32("a node")?)),
+        3 => Decision::Stop(Node(r.u32("a node")?)),
         _ => return Err(r.refuse("a decision from 0 to 3").into()),
     };
     r.end()?;

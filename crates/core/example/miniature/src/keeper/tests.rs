@@ -35,7 +35,7 @@ fn nothing_is_decided_before_all_have_spoken() {
     b.apply(Node(3), &hello(Status::Stopped, &[]));
     assert!(matches!(decide(&b), Decision::Wait(_)), "n2 is still probing");
     b.apply(Node(2), &Message::Report(Status::Stopped));
-    assert_eq!(decide(&b), Decision::Place(Node(1)));
+    assert_eq!(decide(&b), Decision::Start(Node(1)));
 }
 
 #[test]
@@ -45,11 +45,11 @@ fn lost_nodes_are_fenced_unless_all_know_better() {
     b.apply(Node(2), &hello(Status::Stopped, &[]));
     assert_eq!(decide(&b), Decision::Fence(set(&[3])), "n2 may have seen n3 come back");
     b.apply(Node(1), &Message::Fenced(Node(3)));
-    assert_eq!(decide(&b), Decision::Place(Node(1)));
+    assert_eq!(decide(&b), Decision::Start(Node(1)));
     let mut b = board(&[1, 2]);
     b.apply(Node(1), &hello(Status::Stopped, &[3]));
     b.apply(Node(2), &hello(Status::Stopped, &[3]));
-    assert_eq!(decide(&b), Decision::Place(Node(1)));
+    assert_eq!(decide(&b), Decision::Start(Node(1)));
 }
 
 #[test]
@@ -60,9 +60,9 @@ fn a_running_resource_stays_and_a_second_one_is_cleared() {
     }
     b.apply(Node(2), &Message::Report(Status::Running));
     assert!(matches!(decide(&b), Decision::Wait(_)));
-    assert!(!b.apply(Node(1), &Message::Place(Node(1))), "void: n2 holds it");
+    assert!(!b.apply(Node(1), &Message::Start(Node(1))), "void: n2 holds it");
     b.apply(Node(3), &Message::Report(Status::Running));
-    assert_eq!(decide(&b), Decision::Clear(Node(3)));
+    assert_eq!(decide(&b), Decision::Stop(Node(3)));
     b.apply(Node(3), &Message::Report(Status::Failed));
     assert_eq!(decide(&b), Decision::Fence(set(&[3])));
 }
@@ -73,7 +73,7 @@ fn who_leaves_gets_nothing_and_needs_no_fencing() {
     b.apply(Node(1), &hello(Status::Stopped, &[3]));
     b.apply(Node(2), &hello(Status::Stopped, &[3]));
     b.apply(Node(1), &Message::Leaving);
-    assert_eq!(decide(&b), Decision::Place(Node(2)));
+    assert_eq!(decide(&b), Decision::Start(Node(2)));
     assert!(b.known_down().contains(&Node(1)));
 }
 
@@ -87,13 +87,13 @@ fn the_same_messages_give_the_same_digest() {
     assert_ne!(a.digest(), b.digest());
 }
 
-/// A keeper on n1 whose ring and agents the test plays.
-struct Stage {
+/// A keeper on n1. The test acts as its ring daemon and its agents.
+struct Harness {
     keeper: Keeper,
     now: Mono,
 }
 
-impl Stage {
+impl Harness {
     fn new() -> (Self, Vec<Output<Plan>>) {
         let now = Mono(1_000_000_000);
         let config = Config {
@@ -138,13 +138,13 @@ impl Stage {
 
     /// Connected, probed as stopped, in a quorate ring with n2.
     fn in_ring() -> Self {
-        let (mut stage, outputs) = Self::new();
+        let (mut harness, outputs) = Self::new();
         let probe = spawned(&outputs).expect("a keeper probes first");
         assert_eq!(probe.args, ["monitor", "web"]);
-        stage.input(Input::Connected { conn: Conn(1), peer: Credentials::default() });
-        stage.exited(probe.child, 7);
-        stage.event(VIEW, view(5, true, &[1, 2]).encode());
-        stage
+        harness.input(Input::Connected { conn: Conn(1), peer: Credentials::default() });
+        harness.exited(probe.child, 7);
+        harness.event(VIEW, view(5, true, &[1, 2]).encode());
+        harness
     }
 }
 
@@ -159,7 +159,7 @@ fn spawned(outputs: &[Output<Plan>]) -> Option<Spawn> {
     })
 }
 
-fn told(outputs: &[Output<Plan>]) -> Vec<Message> {
+fn multicasts(outputs: &[Output<Plan>]) -> Vec<Message> {
     let mcast = |output: &Output<Plan>| match output {
         Output::Frame { frame, .. } if frame.id == MCAST => {
             let (_, bytes) = crate::ipc::decode_mcast(&frame.body).unwrap();
@@ -172,29 +172,29 @@ fn told(outputs: &[Output<Plan>]) -> Vec<Message> {
 
 #[test]
 fn a_placed_resource_is_started_and_reported() {
-    let mut stage = Stage::in_ring();
-    let start = spawned(&stage.deliver(5, 1, &Message::Place(SELF))).expect("a start");
+    let mut harness = Harness::in_ring();
+    let start = spawned(&harness.deliver(5, 1, &Message::Start(SELF))).expect("a start");
     assert_eq!(start.args, ["start", "web"]);
-    assert_eq!(told(&stage.exited(start.child, 0)), [Message::Report(Status::Running)]);
+    assert_eq!(multicasts(&harness.exited(start.child, 0)), [Message::Report(Status::Running)]);
 }
 
 #[test]
 fn without_quorum_the_resource_is_stopped_after_the_grace() {
-    let mut stage = Stage::in_ring();
-    let start = spawned(&stage.deliver(5, 1, &Message::Place(SELF))).unwrap();
-    stage.exited(start.child, 0);
-    assert_eq!(spawned(&stage.event(GATHERING, vec![])), None, "a join gathers too");
-    stage.event(VIEW, view(6, false, &[1]).encode());
-    assert_eq!(spawned(&stage.pass(1400)), None);
-    let stop = spawned(&stage.pass(200)).expect("a stop");
+    let mut harness = Harness::in_ring();
+    let start = spawned(&harness.deliver(5, 1, &Message::Start(SELF))).unwrap();
+    harness.exited(start.child, 0);
+    assert_eq!(spawned(&harness.event(GATHERING, vec![])), None, "a join gathers too");
+    harness.event(VIEW, view(6, false, &[1]).encode());
+    assert_eq!(spawned(&harness.pass(1400)), None);
+    let stop = spawned(&harness.pass(200)).expect("a stop");
     assert_eq!(stop.args, ["stop", "web"]);
 }
 
 #[test]
 fn a_fencing_counts_only_in_the_ring_that_asked_for_it() {
-    let mut stage = Stage::in_ring();
-    stage.deliver(5, 1, &hello(Status::Stopped, &[]));
-    let outputs = stage.deliver(5, 2, &hello(Status::Stopped, &[]));
+    let mut harness = Harness::in_ring();
+    harness.deliver(5, 1, &hello(Status::Stopped, &[]));
+    let outputs = harness.deliver(5, 2, &hello(Status::Stopped, &[]));
     let job = |outputs: &[Output<Plan>]| {
         outputs.iter().rev().find_map(|output| match output {
             Output::Job { id, job } => Some((*id, job.clone())),
@@ -202,30 +202,30 @@ fn a_fencing_counts_only_in_the_ring_that_asked_for_it() {
         })
     };
     let (id, _) = job(&outputs).or_else(|| Some((JobId(1), Plan(board(&[1, 2]))))).unwrap();
-    // The first answer is stale: a message has come since. The second counts.
-    let outputs = stage.input(Input::JobDone { id, outcome: Decision::Wait("no quorum") });
+    // The first job's result is stale, because a message was delivered after it started.
+    let outputs = harness.input(Input::JobDone { id, outcome: Decision::Wait("no quorum") });
     let (id, plan) = job(&outputs).expect("asked again");
     let outcome = decide(&plan.0);
     assert_eq!(outcome, Decision::Fence(set(&[3])));
-    let fence = spawned(&stage.input(Input::JobDone { id, outcome })).expect("a fencing");
+    let fence = spawned(&harness.input(Input::JobDone { id, outcome })).expect("a fencing");
     assert_eq!(fence.stdin, b"action=reboot\nport=n3\n");
-    stage.event(VIEW, view(7, true, &[1, 2]).encode());
-    assert!(told(&stage.exited(fence.child, 0)).is_empty(), "asked for by an older ring");
+    harness.event(VIEW, view(7, true, &[1, 2]).encode());
+    assert!(multicasts(&harness.exited(fence.child, 0)).is_empty(), "asked for by an older ring");
 }
 
 #[test]
 fn a_keeper_leaves_when_its_resource_is_stopped() {
-    let mut stage = Stage::in_ring();
-    assert_eq!(told(&stage.input(Input::Stop)), [Message::Leaving]);
-    let outputs = stage.deliver(5, 1, &Message::Leaving);
+    let mut harness = Harness::in_ring();
+    assert_eq!(multicasts(&harness.input(Input::Stop)), [Message::Leaving]);
+    let outputs = harness.deliver(5, 1, &Message::Leaving);
     assert!(outputs.contains(&Output::Exit { code: 0 }));
 }
 
 #[test]
 fn a_lost_ring_is_looked_for_again() {
-    let mut stage = Stage::in_ring();
-    stage.input(Input::Closed { conn: Conn(1), why: "gone".into() });
-    let outputs = stage.pass(200);
+    let mut harness = Harness::in_ring();
+    harness.input(Input::Closed { conn: Conn(1), why: "gone".into() });
+    let outputs = harness.pass(200);
     let again = Output::Connect { conn: Conn(2), service: "mini-ring".into() };
     assert!(outputs.contains(&again));
 }

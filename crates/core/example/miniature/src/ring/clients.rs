@@ -1,4 +1,4 @@
-//! The local clients of the ring: keepers, and whoever wants to watch.
+//! Serves the ring daemon's IPC clients.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ const EAGAIN: i32 = -11;
 const EINVAL: i32 = -22;
 const ESTALE: i32 = -116;
 
-/// Each client, and whether it asked for events.
+/// The connected clients, each with whether it has subscribed to events.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Clients {
     pub(super) tracking: BTreeMap<Conn, bool>,
@@ -30,13 +30,13 @@ impl Clients {
         self.tracking.remove(&conn);
     }
 
-    fn trackers(&self) -> Vec<Conn> {
+    fn subscribers(&self) -> Vec<Conn> {
         self.tracking.iter().filter(|(_, tracks)| **tracks).map(|(conn, _)| *conn).collect()
     }
 }
 
 impl Ring {
-    pub(super) fn request(&mut self, now: Mono, conn: Conn, frame: &Frame) {
+    pub(super) fn on_request(&mut self, now: Mono, conn: Conn, frame: &Frame) {
         if !self.clients.tracking.contains_key(&conn) {
             return;
         }
@@ -48,7 +48,7 @@ impl Ring {
                 if missed && frame.body == FROM_START {
                     self.gather(now, "a new client must receive a ring's messages from the start");
                 } else {
-                    self.tell_view_to(conn);
+                    self.send_view(conn);
                 }
             }
             MCAST => match self.multicast(&frame.body) {
@@ -62,8 +62,8 @@ impl Ring {
         }
     }
 
-    /// [MIN-9] A message is taken only for the ring for which it was decided: a
-    /// client that lags behind decides on what is no longer true.
+    /// [MIN-9] Accepts a message only for the current ring, because a client that names an older
+    /// one acted on stale information. Returns the message's number, or a negative errno.
     fn multicast(&mut self, body: &[u8]) -> Result<u64, i32> {
         let (ring, bytes) = decode_mcast(body).map_err(|_| EINVAL)?;
         let view = self.phase.view().ok_or(EAGAIN)?;
@@ -85,13 +85,13 @@ impl Ring {
         self.out.push(Output::Frame { conn, frame });
     }
 
-    fn event(&mut self, conn: Conn, id: i32, body: Vec<u8>) {
+    fn send_event(&mut self, conn: Conn, id: i32, body: Vec<u8>) {
         let frame = Frame { channel: Channel::Event, id, error: 0, body };
         self.out.push(Output::Frame { conn, frame });
     }
 
-    /// A client that does not read would have to be waited for, or be told only
-    /// half of what happened: it is dropped and may come back.
+    /// Disconnects a client that does not read its events. The alternatives are to delay the ring
+    /// or to drop events. The client may reconnect.
     pub(super) fn drop_client(&mut self, conn: Conn) {
         if self.clients.tracking.remove(&conn).is_some() {
             let why = "the client is not reading its events".to_string();
@@ -99,41 +99,42 @@ impl Ring {
         }
     }
 
-    pub(super) fn tell_view(&mut self) {
-        for conn in self.clients.trackers() {
-            self.tell_view_to(conn);
+    pub(super) fn notify_view(&mut self) {
+        for conn in self.clients.subscribers() {
+            self.send_view(conn);
         }
-        self.hold_back(0);
+        self.set_flow_control(0);
     }
 
-    fn tell_view_to(&mut self, conn: Conn) {
+    fn send_view(&mut self, conn: Conn) {
         let Some(view) = self.phase.view() else {
-            return self.event(conn, GATHERING, Vec::new());
+            return self.send_event(conn, GATHERING, Vec::new());
         };
         let quorate = self.is_quorate(view.members.len());
         let members = super::node_set(&view.members);
         let body = ViewEvent { ring: view.ring, quorate, members }.encode();
-        self.event(conn, VIEW, body);
+        self.send_event(conn, VIEW, body);
     }
 
-    pub(super) fn tell_gathering(&mut self) {
-        for conn in self.clients.trackers() {
-            self.event(conn, GATHERING, Vec::new());
+    pub(super) fn notify_gathering(&mut self) {
+        for conn in self.clients.subscribers() {
+            self.send_event(conn, GATHERING, Vec::new());
         }
-        self.hold_back(1);
+        self.set_flow_control(1);
     }
 
-    /// While no ring stands, requests wait instead of failing one by one.
-    fn hold_back(&mut self, level: u8) {
+    /// Sets the flow control level of all clients. Level 1 makes requests wait while there is no
+    /// ring, so that they do not fail one by one.
+    fn set_flow_control(&mut self, level: u8) {
         for conn in self.clients.tracking.keys() {
             self.out.push(Output::FlowControl { conn: *conn, level });
         }
     }
 
-    pub(super) fn tell_delivery(&mut self, ring: RingId, sender: Node, bytes: Vec<u8>) {
+    pub(super) fn notify_delivery(&mut self, ring: RingId, sender: Node, bytes: Vec<u8>) {
         let body = DeliverEvent { ring, sender, bytes }.encode();
-        for conn in self.clients.trackers() {
-            self.event(conn, DELIVER, body.clone());
+        for conn in self.clients.subscribers() {
+            self.send_event(conn, DELIVER, body.clone());
         }
     }
 }

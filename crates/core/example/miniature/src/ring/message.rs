@@ -1,5 +1,5 @@
-//! Datagrams between rings: 4 bytes magic, version, kind, sender, the sender's
-//! epoch, then the fields of the kind.
+//! The datagrams between ring daemons. Each has a magic number, a version, a kind, the sender and
+//! the sender's epoch, followed by the fields of its kind.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,11 +11,11 @@ use crate::ipc::{self, MAX_MESSAGE, MAX_NODES};
 const MAGIC: u32 = 0x696e_696d;
 const VERSION: u8 = 1;
 
-/// How many messages may be ordered and not yet known to be everywhere; bounds
-/// each log, each flush and each burst of retransmissions.
+/// How many ordered messages may be unacknowledged by some member. This bounds each log, each flush
+/// and each burst of retransmissions.
 pub(super) const WINDOW: usize = 16;
 
-/// A client's message on its way through the ring.
+/// A client's message. `number` counts the messages of the sender's incarnation `epoch`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Message {
     pub(super) sender: Node,
@@ -24,36 +24,36 @@ pub(super) struct Message {
     pub(super) bytes: Vec<u8>,
 }
 
-/// A log of ordered messages by their sequence in their ring.
+/// Ordered messages, by their sequence number in the ring.
 pub(super) type Log = BTreeMap<u64, Message>;
 
-/// What a node tells everybody, ten times a second.
+/// The heartbeat that a node sends to all configured nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Beat {
-    /// The ring it is in.
+pub(super) struct Heartbeat {
+    /// The sender's ring.
     pub(super) view: Option<RingId>,
-    /// The highest sequence it has promised.
+    /// The highest ring sequence that the sender has promised.
     pub(super) promised: u64,
-    /// Up to where it has delivered in `view`.
+    /// The last message that the sender has delivered in `view`.
     pub(super) delivered: u64,
-    /// From the representative: up to where everybody has.
+    /// The last message that all members have delivered. Only the representative's value is used.
     pub(super) stable: u64,
-    /// Whom it hears.
+    /// The nodes whose heartbeats the sender receives.
     pub(super) heard: BTreeSet<Node>,
-    /// Whether this is its last one.
+    /// Whether the sender is shutting down.
     pub(super) leaving: bool,
 }
 
-/// A node's consent to a proposal, with what it knows of the ring it was in.
+/// A node's promise to join a proposed ring, with its final state in its last ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Accept {
     pub(super) ring: RingId,
-    pub(super) old: Option<Old>,
+    pub(super) old: Option<OldRing>,
 }
 
-/// The end of a ring as one node saw it.
+/// A node's final state in a ring that it has left.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Old {
+pub(super) struct OldRing {
     pub(super) ring: RingId,
     pub(super) delivered: u64,
     pub(super) log: Log,
@@ -61,27 +61,28 @@ pub(super) struct Old {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Body {
-    Beat(Beat),
-    /// The sender asks these nodes, in these lives, to form a ring.
+    Heartbeat(Heartbeat),
+    /// Invites these nodes, each with its epoch, to form a ring.
     Propose {
         ring: RingId,
         members: BTreeMap<Node, u64>,
     },
     Accept(Accept),
-    /// All accepted: install, after delivering what is missing of the old rings.
+    /// All members have accepted. Each delivers what it lacks of its old ring from `flush`, and
+    /// then installs the new ring.
     Commit {
         ring: RingId,
         members: BTreeMap<Node, u64>,
         flush: Vec<(RingId, Log)>,
     },
-    /// To the representative: please order. `first` is the sender's first
-    /// number in this ring.
+    /// Asks the representative to order a message. `first` is the number of the sender's first
+    /// message in this ring.
     Forward {
         ring: RingId,
         first: u64,
         message: Message,
     },
-    /// From the representative: ordered.
+    /// A message that the representative has ordered.
     Data {
         ring: RingId,
         seq: u64,
@@ -101,7 +102,7 @@ impl Datagram {
         let mut w = Writer::new();
         w.u32(MAGIC).u8(VERSION).u8(self.body.kind()).u32(self.sender.0).u64(self.epoch);
         match &self.body {
-            Body::Beat(beat) => put_beat(&mut w, beat),
+            Body::Heartbeat(heartbeat) => put_beat(&mut w, heartbeat),
             Body::Propose { ring, members } => put_members(ipc::put_ring(&mut w, *ring), members),
             Body::Accept(accept) => {
                 ipc::put_ring(&mut w, accept.ring);
@@ -138,7 +139,7 @@ impl Datagram {
 impl Body {
     fn kind(&self) -> u8 {
         match self {
-            Body::Beat(_) => 0,
+            Body::Heartbeat(_) => 0,
             Body::Propose { .. } => 1,
             Body::Accept(_) => 2,
             Body::Commit { .. } => 3,
@@ -150,38 +151,47 @@ impl Body {
 
 fn read_body(kind: u8, r: &mut Reader<'_>) -> Result<Body, Malformed> {
     Ok(match kind {
-        0 => Body::Beat(read_beat(r)?),
-        1 => Body::Propose { ring: ipc::ring(r)?, members: read_members(r)? },
-        2 => Body::Accept(Accept { ring: ipc::ring(r)?, old: read_old(r)? }),
-        3 => Body::Commit { ring: ipc::ring(r)?, members: read_members(r)?, flush: read_flush(r)? },
+        0 => Body::Heartbeat(read_beat(r)?),
+        1 => Body::Propose { ring: ipc::read_ring(r)?, members: read_members(r)? },
+        2 => Body::Accept(Accept { ring: ipc::read_ring(r)?, old: read_old(r)? }),
+        3 => Body::Commit {
+            ring: ipc::read_ring(r)?,
+            members: read_members(r)?,
+            flush: read_flush(r)?,
+        },
         4 => Body::Forward {
-            ring: ipc::ring(r)?,
+            ring: ipc::read_ring(r)?,
             first: r.u64("a first number")?,
             message: read_message(r)?,
         },
-        5 => {
-            Body::Data { ring: ipc::ring(r)?, seq: r.u64("a sequence")?, message: read_message(r)? }
-        }
+        5 => Body::Data {
+            ring: ipc::read_ring(r)?,
+            seq: r.u64("a sequence")?,
+            message: read_message(r)?,
+        },
         _ => return Err(r.refuse("a kind from 0 to 5")),
     })
 }
 
-fn put_beat(w: &mut Writer, beat: &Beat) {
-    put_option(w, beat.view.as_ref(), |w, ring| {
+fn put_beat(w: &mut Writer, heartbeat: &Heartbeat) {
+    put_option(w, heartbeat.view.as_ref(), |w, ring| {
         ipc::put_ring(w, *ring);
     });
-    w.u64(beat.promised).u64(beat.delivered).u64(beat.stable).u8(beat.leaving.into());
-    ipc::put_nodes(w, beat.heard.iter());
+    w.u64(heartbeat.promised)
+        .u64(heartbeat.delivered)
+        .u64(heartbeat.stable)
+        .u8(heartbeat.leaving.into());
+    ipc::put_nodes(w, heartbeat.heard.iter());
 }
 
-fn read_beat(r: &mut Reader<'_>) -> Result<Beat, Malformed> {
-    Ok(Beat {
-        view: read_option(r, ipc::ring)?,
+fn read_beat(r: &mut Reader<'_>) -> Result<Heartbeat, Malformed> {
+    Ok(Heartbeat {
+        view: read_option(r, ipc::read_ring)?,
         promised: r.u64("a promise")?,
         delivered: r.u64("a delivery")?,
         stable: r.u64("a stable mark")?,
         leaving: r.u8("a flag")? != 0,
-        heard: ipc::nodes(r)?,
+        heard: ipc::read_nodes(r)?,
     })
 }
 
@@ -246,15 +256,15 @@ pub(super) fn read_log(r: &mut Reader<'_>) -> Result<Log, Malformed> {
     (0..count).map(|_| Ok((r.u64("a sequence")?, read_message(r)?))).collect()
 }
 
-pub(super) fn put_old(w: &mut Writer, old: Option<&Old>) {
+pub(super) fn put_old(w: &mut Writer, old: Option<&OldRing>) {
     put_option(w, old, |w, old| {
         put_log(ipc::put_ring(w, old.ring).u64(old.delivered), &old.log);
     });
 }
 
-pub(super) fn read_old(r: &mut Reader<'_>) -> Result<Option<Old>, Malformed> {
+pub(super) fn read_old(r: &mut Reader<'_>) -> Result<Option<OldRing>, Malformed> {
     read_option(r, |r| {
-        Ok(Old { ring: ipc::ring(r)?, delivered: r.u64("a delivery")?, log: read_log(r)? })
+        Ok(OldRing { ring: ipc::read_ring(r)?, delivered: r.u64("a delivery")?, log: read_log(r)? })
     })
 }
 
@@ -263,5 +273,5 @@ fn read_flush(r: &mut Reader<'_>) -> Result<Vec<(RingId, Log)>, Malformed> {
     if usize::from(count) > MAX_NODES {
         return Err(r.refuse("at most 64 old rings"));
     }
-    (0..count).map(|_| Ok((ipc::ring(r)?, read_log(r)?))).collect()
+    (0..count).map(|_| Ok((ipc::read_ring(r)?, read_log(r)?))).collect()
 }

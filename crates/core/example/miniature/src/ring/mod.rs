@@ -1,10 +1,10 @@
-//! The membership daemon of the miniature.
+//! The ring daemon, which provides the miniature's membership and ordered messages.
 //!
-//! Nodes gather until one of them, the lowest that all others hear, proposes a
-//! ring; who accepts has left its old ring for good; when all have accepted the
-//! proposer commits, and everybody installs the ring after delivering what is
-//! missing of the old one. In a ring its representative (the proposer) orders
-//! the messages.
+//! Nodes exchange heartbeats until the lowest one proposes a ring of all nodes that it can reach in
+//! both directions. A node that accepts leaves its old ring for good. When all have accepted, the
+//! proposer commits. Each member then delivers the messages of its old ring that it lacks, and
+//! installs the new ring. The proposer becomes the ring's representative, which orders the
+//! messages.
 //!
 //! ```text
 //!            formation timer                all accepted
@@ -29,85 +29,86 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use sansio::edge::{self, Input, Level, Link, Output, PersistId};
-use sansio::observe::{Event, Node, RingId};
+use sansio::observe::{Event, Node};
 use sansio::{Core, Inspect, Mono, NoJob, Now, Outbox, TimerId, TimerTable};
 
 use clients::Clients;
 use form::Phase;
-use message::{Beat, Body, Datagram};
+use message::{Body, Datagram, Heartbeat};
 
-/// The local service.
+/// The name of the IPC service.
 pub const SERVICE: &str = "mini-ring";
-/// The file that keeps the highest promised sequence: 8 bytes little-endian.
-pub const FILE: &str = "ring-sequence";
+/// The state file with the highest promised ring sequence, as 8 little-endian bytes.
+pub const SEQUENCE_FILE: &str = "ring-sequence";
 
-/// How often a node tells of itself.
-pub const BEAT: Duration = Duration::from_millis(100);
-/// Silence after which a node counts as lost.
-pub const LOST: Duration = Duration::from_millis(500);
-const GATHER: Duration = Duration::from_millis(250);
-const CONSENSUS: Duration = Duration::from_millis(400);
-const MERGE: Duration = Duration::from_millis(300);
+pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a node may be silent before it counts as lost.
+pub const MEMBER_TIMEOUT: Duration = Duration::from_millis(500);
+/// Gathering lasts several heartbeats, so that nodes learn who can reach them.
+const GATHER_TIME: Duration = Duration::from_millis(250);
+/// How long a node waits for the accepts or for the commit.
+const CONSENSUS_TIMEOUT: Duration = Duration::from_millis(400);
+/// How long a node outside the ring must be reachable before a larger ring is proposed.
+const MERGE_DELAY: Duration = Duration::from_millis(300);
 
-/// No node forms that many rings while another one is away.
-const AHEAD_MAX: u64 = 1 << 32;
-/// A stored promise beyond this is damage.
-const STORED_MAX: u64 = 1 << 63;
+/// How far a peer's sequence may be ahead. No cluster forms that many rings while a node is away.
+const MAX_SEQUENCE_LEAD: u64 = 1 << 32;
+/// A stored sequence from this value on is considered corrupt.
+const MAX_STORED_SEQUENCE: u64 = 1 << 63;
 
-/// Worst case of one handler: a commit to all members with a flush that is
-/// delivered to every client, of which there are a few thousand, or a beat with
-/// its retransmissions.
-const OUTBOX: usize = 131_072;
+/// An upper bound on the outputs of one input or timeout. The worst cases are a flush that is
+/// delivered to a few thousand clients, and a heartbeat with its retransmissions.
+const MAX_OUTPUTS: usize = 131_072;
 
 sansio::timers! {
-    /// The ring's timers.
     pub enum Timer {
-        /// Time to tell of oneself, and to look who has gone silent.
-        Beat => "ring-beat",
-        /// Gathering, proposing or promising has lasted long enough.
+        /// Send a heartbeat, and check for silent members.
+        Heartbeat => "ring-beat",
+        /// The gather, propose or promise phase has timed out.
         Formation => "ring-formation",
-        /// Somebody else could be a member.
+        /// Propose a ring that includes newly reachable nodes.
         Merge => "ring-merge",
     }
 }
 
-/// What a ring is told at its start.
+/// The ring daemon's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// This node.
+    /// The local node.
     pub node: Node,
-    /// A number that no other life of this node has had: its start time.
+    /// A number that identifies this incarnation of the daemon, such as its start time.
     pub epoch: u64,
-    /// Every node of the cluster with its address, this one among them.
+    /// All configured nodes with their addresses, including the local one.
     pub nodes: BTreeMap<Node, SocketAddr>,
-    /// Content of [`FILE`], if it exists. A short or long one, or one that no
-    /// node can have got to, counts as none.
+    /// The content of [`SEQUENCE_FILE`], if it exists. Content with a wrong length or an
+    /// implausible value is ignored.
     pub stored: Option<Vec<u8>>,
 }
 
-/// What is known of another node.
+/// What the last heartbeat of another node reported.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Peer {
     epoch: u64,
-    heard_at: Mono,
+    last_heartbeat: Mono,
     hears_me: bool,
     promised: u64,
 }
 
-/// The membership daemon.
+/// The ring daemon's core.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ring {
     node: Node,
     epoch: u64,
     nodes: BTreeMap<Node, SocketAddr>,
     phase: Phase,
-    /// The highest sequence this node has promised or used, in memory; on disk
-    /// before anybody hears of it [MIN-1].
+    /// The highest ring sequence that this node has promised or proposed. It is persisted before a
+    /// proposal or accept uses it [MIN-1].
     promised: u64,
-    persists: u64,
+    /// The number of writes requested so far.
+    write_count: u64,
     peers: BTreeMap<Node, Peer>,
     clients: Clients,
-    /// Number of the last message that this life of the node has sent.
+    /// The number of the last message that this incarnation has sent.
     sent: u64,
     timers: TimerTable<Timer>,
     last_timer: Option<Timer>,
@@ -115,7 +116,7 @@ pub struct Ring {
 }
 
 impl Ring {
-    /// A ring that has just come up.
+    /// Creates the daemon in the gather phase.
     pub fn new(now: Now, config: Config) -> Self {
         let stored = config.stored.and_then(|bytes| bytes.try_into().ok());
         let mut ring = Self {
@@ -123,23 +124,26 @@ impl Ring {
             epoch: config.epoch,
             nodes: config.nodes,
             phase: Phase::Gather { old: None },
-            promised: stored.map(u64::from_le_bytes).filter(|seq| *seq < STORED_MAX).unwrap_or(0),
-            persists: 0,
+            promised: stored
+                .map(u64::from_le_bytes)
+                .filter(|seq| *seq < MAX_STORED_SEQUENCE)
+                .unwrap_or(0),
+            write_count: 0,
             peers: BTreeMap::new(),
             clients: Clients::default(),
             sent: 0,
             timers: TimerTable::new(),
             last_timer: None,
-            out: Outbox::with_bound(OUTBOX),
+            out: Outbox::with_bound(MAX_OUTPUTS),
         };
         ring.out.push(Output::Observe(Event::RingUp));
         ring.out.push(Output::Ready);
-        ring.timers.arm(Timer::Beat, now.mono);
+        ring.timers.arm(Timer::Heartbeat, now.mono);
         ring.arm_gathering(now.mono);
         ring
     }
 
-    /// [MIN-2] More than half of the nodes that the configuration names.
+    /// [MIN-2] Quorum requires more than half of the configured nodes.
     fn is_quorate(&self, members: usize) -> bool {
         let expected = self.nodes.len();
         if sansio::mutant::active("MIN-2/remove") {
@@ -151,9 +155,8 @@ impl Ring {
         members * 2 > expected
     }
 
-    /// Gathering lasts a few beats, so that all who can hear each other know it.
     fn arm_gathering(&mut self, now: Mono) {
-        self.timers.arm(Timer::Formation, now + GATHER);
+        self.timers.arm(Timer::Formation, now + GATHER_TIME);
         self.timers.disarm(Timer::Merge);
     }
 
@@ -174,7 +177,7 @@ impl Ring {
         self.out.push(Output::Log { part: "ring", level, text });
     }
 
-    fn datagram(&mut self, now: Mono, from: SocketAddr, bytes: &[u8]) {
+    fn on_datagram(&mut self, now: Mono, from: SocketAddr, bytes: &[u8]) {
         let datagram = match Datagram::decode(bytes) {
             Ok(datagram) => datagram,
             Err(why) => return self.log(Level::Warning, format!("datagram from {from}: {why}")),
@@ -185,48 +188,49 @@ impl Ring {
             return self.log(Level::Warning, text);
         }
         match datagram.body {
-            Body::Beat(beat) => self.beat_received(now, sender, datagram.epoch, &beat),
-            Body::Propose { ring, members } => self.proposed(now, sender, ring, &members),
-            Body::Accept(accept) => self.accepted(now, sender, datagram.epoch, accept),
+            Body::Heartbeat(heartbeat) => {
+                self.on_heartbeat(now, sender, datagram.epoch, &heartbeat);
+            }
+            Body::Propose { ring, members } => self.on_propose(now, sender, ring, &members),
+            Body::Accept(accept) => self.on_accept(now, sender, datagram.epoch, accept),
             Body::Commit { ring, members, flush } => {
-                self.committed(now, sender, ring, members, &flush);
+                self.on_commit(now, sender, ring, members, &flush);
             }
             Body::Forward { ring, first, message } => self.order(sender, ring, first, message),
-            Body::Data { ring, seq, message } => self.ordered(sender, ring, seq, message),
+            Body::Data { ring, seq, message } => self.on_data(sender, ring, seq, message),
         }
     }
 
-    fn beat_received(&mut self, now: Mono, sender: Node, epoch: u64, beat: &Beat) {
-        if beat.leaving {
+    fn on_heartbeat(&mut self, now: Mono, sender: Node, epoch: u64, heartbeat: &Heartbeat) {
+        if heartbeat.leaving {
             self.peers.remove(&sender);
-            return self.lost(now, sender, "it is shutting down");
+            return self.on_member_lost(now, sender, "it is shutting down");
         }
         let restarted = self.peers.get(&sender).is_some_and(|peer| peer.epoch != epoch);
-        let hears_me = beat.heard.contains(&self.node);
-        let peer = Peer { epoch, heard_at: now, hears_me, promised: beat.promised };
+        let hears_me = heartbeat.heard.contains(&self.node);
+        let peer = Peer { epoch, last_heartbeat: now, hears_me, promised: heartbeat.promised };
         self.peers.insert(sender, peer);
         if restarted {
-            self.lost(now, sender, "it has restarted");
+            self.on_member_lost(now, sender, "it has restarted");
         }
-        self.heard_in_view(now, sender, beat);
+        self.on_member_heartbeat(now, sender, heartbeat);
     }
 
-    /// Tells everybody of this node, sends again what may have been lost, and
-    /// looks who has gone silent.
-    fn beat(&mut self, now: Mono) {
-        self.timers.arm(Timer::Beat, now + BEAT);
-        self.peers.retain(|_, peer| now - peer.heard_at < LOST);
-        let beat = Body::Beat(self.own_beat(false));
-        self.send_all(self.nodes.keys().copied().collect::<Vec<_>>(), &beat);
-        self.send_formation_again();
-        self.send_messages_again();
-        self.look_for_lost(now);
-        self.look_for_others(now);
+    /// Sends a heartbeat, retransmits what may have been lost, and checks for lost and new nodes.
+    fn on_heartbeat_timer(&mut self, now: Mono) {
+        self.timers.arm(Timer::Heartbeat, now + HEARTBEAT_INTERVAL);
+        self.peers.retain(|_, peer| now - peer.last_heartbeat < MEMBER_TIMEOUT);
+        let heartbeat = Body::Heartbeat(self.heartbeat(false));
+        self.send_all(self.nodes.keys().copied().collect::<Vec<_>>(), &heartbeat);
+        self.send_formation_message();
+        self.retransmit();
+        self.check_silent_members(now);
+        self.check_for_merge(now);
     }
 
-    fn own_beat(&self, leaving: bool) -> Beat {
+    fn heartbeat(&self, leaving: bool) -> Heartbeat {
         let view = self.phase.view();
-        Beat {
+        Heartbeat {
             view: view.map(|view| view.ring),
             promised: self.promised,
             delivered: view.map_or(0, |view| view.delivered),
@@ -236,19 +240,21 @@ impl Ring {
         }
     }
 
-    /// Writes the promised sequence; the phase that waits for it knows the number.
+    /// Requests a write of the promised sequence, and returns the ID that its completion will
+    /// carry.
     fn persist(&mut self) -> PersistId {
-        self.persists += 1;
-        let id = PersistId(self.persists);
+        self.write_count += 1;
+        let id = PersistId(self.write_count);
         let bytes = self.promised.to_le_bytes().to_vec();
         if !sansio::mutant::active("MIN-1/remove") {
-            self.out.push(Output::Persist { id, name: FILE.into(), bytes });
+            self.out.push(Output::Persist { id, name: SEQUENCE_FILE.into(), bytes });
         }
         id
     }
 
-    /// The nodes that this node hears and that hear it, with their epochs.
-    fn hearing_each_other(&self) -> BTreeMap<Node, u64> {
+    /// This node and the nodes that exchange heartbeats with it in both directions, with their
+    /// epochs.
+    fn reachable_nodes(&self) -> BTreeMap<Node, u64> {
         let both = self.peers.iter().filter(|(_, peer)| peer.hears_me);
         let mut nodes: BTreeMap<Node, u64> = both.map(|(n, peer)| (*n, peer.epoch)).collect();
         nodes.insert(self.node, self.epoch);
@@ -256,8 +262,8 @@ impl Ring {
     }
 
     fn stop(&mut self) {
-        let beat = Body::Beat(self.own_beat(true));
-        self.send_all(self.nodes.keys().copied().collect::<Vec<_>>(), &beat);
+        let heartbeat = Body::Heartbeat(self.heartbeat(true));
+        self.send_all(self.nodes.keys().copied().collect::<Vec<_>>(), &heartbeat);
         if let Some(view) = self.phase.view() {
             let event = Event::Quorum { ring: view.ring, quorate: false };
             self.out.push(Output::Observe(event));
@@ -274,13 +280,13 @@ impl Core for Ring {
     fn handle(&mut self, now: Now, input: Self::Input) {
         let mono = now.mono;
         match input {
-            Input::Datagram { from, bytes, .. } => self.datagram(mono, from, &bytes),
+            Input::Datagram { from, bytes, .. } => self.on_datagram(mono, from, &bytes),
             Input::Accepted { conn, .. } => self.clients.add(conn),
-            Input::Frame { conn, frame } => self.request(mono, conn, &frame),
+            Input::Frame { conn, frame } => self.on_request(mono, conn, &frame),
             Input::Closed { conn, .. } => self.clients.remove(conn),
             Input::Blocked(conn) => self.drop_client(conn),
-            Input::Persisted(id) => self.persisted(mono, id),
-            Input::PersistFailed { id, errno } => self.persist_failed(mono, id, errno),
+            Input::Persisted(id) => self.on_persisted(mono, id),
+            Input::PersistFailed { id, errno } => self.on_persist_failed(mono, id, errno),
             Input::Paused { ms } => {
                 self.peers.clear();
                 self.gather(mono, &format!("the process was paused for {ms} ms"));
@@ -313,9 +319,9 @@ impl Core for Ring {
         let Some(timer) = self.timers.pop_due(now.mono) else { return };
         self.last_timer = Some(timer);
         match timer {
-            Timer::Beat => self.beat(now.mono),
-            Timer::Formation => self.formation_due(now.mono),
-            Timer::Merge => self.merge_due(now.mono),
+            Timer::Heartbeat => self.on_heartbeat_timer(now.mono),
+            Timer::Formation => self.on_formation_timeout(now.mono),
+            Timer::Merge => self.on_merge_timer(now.mono),
         }
     }
 
@@ -328,7 +334,7 @@ impl Core for Ring {
     }
 
     fn pause_limit(&self) -> Option<Duration> {
-        Some(LOST)
+        Some(MEMBER_TIMEOUT)
     }
 }
 
@@ -365,12 +371,8 @@ fn node_set(members: &BTreeMap<Node, u64>) -> BTreeSet<Node> {
     members.keys().copied().collect()
 }
 
-/// For log lines.
-fn show(members: &BTreeMap<Node, u64>) -> String {
+/// Formats members for log lines.
+fn format_members(members: &BTreeMap<Node, u64>) -> String {
     let names: Vec<String> = members.keys().map(Node::to_string).collect();
     names.join(",")
-}
-
-fn newer(ring: RingId, than: u64) -> bool {
-    ring.seq > than
 }

@@ -1,5 +1,5 @@
-//! Ordered messages in a ring: the representative numbers them, everybody
-//! delivers them by number, and what all have is forgotten.
+//! Ordered delivery within a ring. The representative assigns sequence numbers, the members deliver
+//! in that order, and messages that all have delivered are discarded.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -8,36 +8,37 @@ use sansio::edge::Output;
 use sansio::observe::{Event, Node, RingId};
 
 use super::Ring;
-use super::message::{Beat, Body, Log, Message, Old, WINDOW};
+use super::message::{Body, Heartbeat, Log, Message, OldRing, WINDOW};
 
-/// How many of its own messages a node keeps until they are delivered.
-pub(super) const PENDING: usize = 64;
+/// How many undelivered messages of its own a node accepts from its clients.
+pub(super) const MAX_PENDING: usize = 64;
 
-/// A ring from the inside.
+/// A member's state in an installed ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct View {
     pub(super) ring: RingId,
+    /// The members with their epochs.
     pub(super) members: BTreeMap<Node, u64>,
-    /// When each member was last heard *in this ring*; this node's own entry is idle.
-    pub(super) heard_at: BTreeMap<Node, Mono>,
-    /// Up to where messages have been delivered here.
+    /// When each member last sent a heartbeat that names this ring. The local node's entry is
+    /// unused.
+    pub(super) last_heartbeat: BTreeMap<Node, Mono>,
+    /// The last message that this node has delivered.
     pub(super) delivered: u64,
-    /// Up to where everybody has delivered, as far as known here.
+    /// The last message that all members are known to have delivered.
     pub(super) stable: u64,
-    /// Ordered messages after `stable`; delivered ones and, beyond a gap, ones
-    /// that wait.
+    /// The ordered messages after `stable`, including undelivered ones behind a gap.
     pub(super) log: Log,
-    /// This node's messages that it has not seen delivered.
+    /// This node's messages that it has not delivered yet.
     pub(super) pending: VecDeque<Message>,
-    /// Number of this node's first message in this ring.
+    /// The number of this node's first message in this ring.
     pub(super) first: u64,
-    /// Representative: the last sequence given away.
+    /// On the representative: the last sequence number assigned.
     pub(super) last_seq: u64,
-    /// Representative: each sender's next number.
+    /// On the representative: the next message number expected from each sender.
     pub(super) next_number: BTreeMap<Node, u64>,
-    /// Representative: up to where each member has delivered.
+    /// On the representative: the last message that each member has delivered.
     pub(super) acks: BTreeMap<Node, u64>,
-    /// Representative: for members that did not get it.
+    /// On the representative: the commit, for members that missed it.
     pub(super) commit: Option<Body>,
 }
 
@@ -51,7 +52,7 @@ impl View {
     ) -> Self {
         let others = members.keys().copied();
         Self {
-            heard_at: others.clone().map(|node| (node, now)).collect(),
+            last_heartbeat: others.clone().map(|node| (node, now)).collect(),
             acks: others.map(|node| (node, 0)).collect(),
             ring,
             members,
@@ -66,15 +67,15 @@ impl View {
         }
     }
 
-    /// What is left of the ring for those who go on from it: nothing beyond a
-    /// gap, which nobody here has delivered.
-    pub(super) fn into_old(self) -> Old {
+    /// The state to carry into the next ring. Messages behind a gap were not delivered here, so
+    /// they are dropped.
+    pub(super) fn into_old(self) -> OldRing {
         let mut log = self.log;
         log.retain(|seq, _| *seq <= self.delivered);
-        Old { ring: self.ring, delivered: self.delivered, log }
+        OldRing { ring: self.ring, delivered: self.delivered, log }
     }
 
-    fn forget_stable(&mut self, stable: u64) {
+    fn discard_stable(&mut self, stable: u64) {
         self.stable = self.stable.max(stable.min(self.delivered));
         let stable = self.stable;
         self.log.retain(|seq, _| *seq > stable);
@@ -82,10 +83,10 @@ impl View {
 }
 
 impl Ring {
-    /// Takes a local client's message, if there is room for it.
+    /// Queues a local client's message and returns its number, or `None` if the queue is full.
     pub(super) fn submit(&mut self, bytes: Vec<u8>) -> Option<u64> {
         let view = self.phase.view_mut()?;
-        if view.pending.len() >= PENDING {
+        if view.pending.len() >= MAX_PENDING {
             return None;
         }
         self.sent += 1;
@@ -106,7 +107,8 @@ impl Ring {
         }
     }
 
-    /// Representative: gives the sender's next message its place.
+    /// On the representative: assigns a sequence number if this is the sender's next message and
+    /// the window has room.
     pub(super) fn order(&mut self, sender: Node, ring: RingId, first: u64, message: Message) {
         let node = self.node;
         let Some(view) = self.phase.view_mut() else { return };
@@ -114,13 +116,12 @@ impl Ring {
         if ring != view.ring || ring.rep != node || !member || sender != message.sender {
             return;
         }
-        // Each sender has a share of the window, or those who are quick to send
-        // again would leave nothing to the others for ever.
+        // Each sender gets a share of the window. Otherwise a fast sender could starve the others.
         let share = (WINDOW / view.members.len()).max(1);
         let unstable = view.log.values().filter(|unstable| unstable.sender == sender).count();
-        let room = view.last_seq - view.stable < WINDOW as u64 && unstable < share;
+        let has_room = view.last_seq - view.stable < WINDOW as u64 && unstable < share;
         let expected = view.next_number.entry(sender).or_insert(first);
-        let next = expected.checked_add(1).filter(|_| message.number == *expected && room);
+        let next = expected.checked_add(1).filter(|_| message.number == *expected && has_room);
         let Some(next) = next else { return };
         *expected = next;
         view.last_seq += 1;
@@ -128,33 +129,33 @@ impl Ring {
         let others: Vec<Node> = view.members.keys().copied().collect();
         let data = Body::Data { ring, seq, message: message.clone() };
         self.send_all(others, &data);
-        self.take(seq, message);
+        self.deliver_in_order(seq, message);
     }
 
-    /// A message with its place has come from the representative.
-    pub(super) fn ordered(&mut self, sender: Node, ring: RingId, seq: u64, message: Message) {
+    /// Handles a message that the representative has ordered.
+    pub(super) fn on_data(&mut self, sender: Node, ring: RingId, seq: u64, message: Message) {
         let Some(view) = self.phase.view_mut() else { return };
         if ring != view.ring || sender != ring.rep || seq <= view.delivered {
             return;
         }
         if seq > view.delivered + WINDOW as u64 {
-            return; // no representative gives that many away at once
+            return; // A correct representative never exceeds the window.
         }
-        // It would not have been ordered unless all were at most a window behind.
-        view.forget_stable(seq.saturating_sub(WINDOW as u64));
-        self.take(seq, message);
+        // The representative orders a message only if all members are within a window of it.
+        view.discard_stable(seq.saturating_sub(WINDOW as u64));
+        self.deliver_in_order(seq, message);
     }
 
-    /// [MIN-3] Delivers by number, never past a gap.
-    fn take(&mut self, seq: u64, message: Message) {
+    /// [MIN-3] Stores a message, and delivers in sequence up to the first gap.
+    fn deliver_in_order(&mut self, seq: u64, message: Message) {
         let Some(view) = self.phase.view_mut() else { return };
         if sansio::mutant::active("MIN-3/remove") && seq > view.delivered {
-            // As it comes, whatever is missing before it.
+            // The mutant delivers in the order of arrival.
             view.delivered = seq;
             return self.deliver(message);
         }
         if sansio::mutant::active("MIN-3/weaken") && seq == view.delivered + 2 {
-            // Over a gap of one.
+            // The mutant skips a gap of one.
             view.delivered = seq - 1;
         }
         view.log.insert(seq, message);
@@ -164,16 +165,16 @@ impl Ring {
             view.delivered += 1;
             self.deliver(next);
         }
-        self.own_acknowledgement();
+        self.update_stable();
     }
 
-    fn own_acknowledgement(&mut self) {
+    fn update_stable(&mut self) {
         let node = self.node;
         let Some(view) = self.phase.view_mut() else { return };
         view.acks.insert(node, view.delivered);
         if view.ring.rep == node {
             let stable = view.acks.values().min().copied().unwrap_or(0);
-            view.forget_stable(stable);
+            view.discard_stable(stable);
         }
     }
 
@@ -183,20 +184,20 @@ impl Ring {
         if message.sender == self.node {
             view.pending.retain(|mine| mine.number > message.number);
         }
-        self.hand_out(ring, message);
+        self.deliver_to_clients(ring, message);
     }
 
-    /// [MIN-4] Delivers what others of the old ring have delivered and this
-    /// node has not, before it enters the new one.
-    pub(super) fn deliver_rest(&mut self, old: &Old, flush: &[(RingId, Log)]) {
+    /// [MIN-4] Before a new ring is installed, delivers the messages of the old ring that only
+    /// other members have delivered.
+    pub(super) fn deliver_flush(&mut self, old: &OldRing, flush: &[(RingId, Log)]) {
         let Some((ring, log)) = flush.iter().find(|(ring, _)| *ring == old.ring) else { return };
         let rest = log.range(old.delivered + 1..).map(|(_, message)| message.clone());
         for message in rest.collect::<Vec<_>>() {
-            self.hand_out(*ring, message);
+            self.deliver_to_clients(*ring, message);
         }
     }
 
-    fn hand_out(&mut self, ring: RingId, message: Message) {
+    fn deliver_to_clients(&mut self, ring: RingId, message: Message) {
         self.out.push(Output::Observe(Event::Deliver {
             ring,
             group: super::SERVICE.into(),
@@ -204,26 +205,26 @@ impl Ring {
             number: message.number,
             epoch: message.epoch,
         }));
-        self.tell_delivery(ring, message.sender, message.bytes);
+        self.notify_delivery(ring, message.sender, message.bytes);
     }
 
-    /// A member tells up to where it has delivered.
-    pub(super) fn acknowledged(&mut self, sender: Node, beat: &Beat) {
+    /// Takes the acknowledgements from a member's heartbeat.
+    pub(super) fn on_acknowledgement(&mut self, sender: Node, heartbeat: &Heartbeat) {
         let node = self.node;
         let Some(view) = self.phase.view_mut() else { return };
         if view.ring.rep == node {
-            let delivered = beat.delivered.min(view.last_seq);
+            let delivered = heartbeat.delivered.min(view.last_seq);
             let ack = view.acks.entry(sender).or_default();
             *ack = delivered.max(*ack);
-            self.own_acknowledgement();
+            self.update_stable();
         } else if view.ring.rep == sender {
-            view.forget_stable(beat.stable);
+            view.discard_stable(heartbeat.stable);
         }
     }
 
-    /// At each beat: own messages that have not come back, and, from the
-    /// representative, what a member has not acknowledged.
-    pub(super) fn send_messages_again(&mut self) {
+    /// Retransmits this node's undelivered messages. The representative also retransmits what each
+    /// member has not acknowledged.
+    pub(super) fn retransmit(&mut self) {
         let node = self.node;
         let Some(view) = self.phase.view() else { return };
         let ring = view.ring;

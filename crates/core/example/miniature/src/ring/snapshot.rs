@@ -1,4 +1,4 @@
-//! Recording and resuming a ring.
+//! Encodes the ring daemon's inputs and snapshots for the flight recorder.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -16,8 +16,8 @@ use super::message::{
     Body, Datagram, put_log, put_members, put_message, put_old, put_option, read_log, read_members,
     read_message, read_old, read_option,
 };
-use super::order::{PENDING, View};
-use super::{OUTBOX, Peer, Ring, Timer};
+use super::order::{MAX_PENDING, View};
+use super::{MAX_OUTPUTS, Peer, Ring, Timer};
 use crate::ipc::{self, MAX_NODES};
 
 const FORMAT: u8 = 1;
@@ -25,7 +25,7 @@ const MAX_COMMIT: usize = 1 << 20;
 const MAX_CLIENTS: u32 = 65_536;
 
 impl Recorded for Ring {
-    /// Nothing that reaches a ring is secret: every field is kept.
+    /// The ring daemon receives no secrets, so every field is recorded.
     fn redact(input: &Input<NoJob>, _: &mut Secrets) -> Record {
         edge::record(input, |none| match *none {})
     }
@@ -38,15 +38,15 @@ impl Recorded for Ring {
         edge::restore_whole(kind, body, elided)
     }
 
-    /// None while a proposal or promise is under way: that takes less than a
-    /// second, and the recorder asks again.
+    /// Returns `None` in the propose and promise phases. They last less than a second, and the
+    /// recorder retries.
     fn snapshot(&self) -> Option<Vec<u8>> {
         if !self.out.is_empty() {
             return None;
         }
         let mut w = Writer::new();
         w.u8(FORMAT).u32(self.node.0).u64(self.epoch).u64(self.promised);
-        w.u64(self.persists).u64(self.sent);
+        w.u64(self.write_count).u64(self.sent);
         put_map(&mut w, &self.nodes, |w, address| {
             w.text(&address.to_string());
         });
@@ -70,7 +70,7 @@ impl Recorded for Ring {
             return Err(r.refuse("a snapshot in format 1").into());
         }
         let (node, epoch) = (Node(r.u32("a node")?), r.u64("an epoch")?);
-        let (promised, persists) = (r.u64("a promise")?, r.u64("a count")?);
+        let (promised, write_count) = (r.u64("a promise")?, r.u64("a count")?);
         let sent = r.u64("a count")?;
         let nodes = read_map(&mut r, read_address)?;
         let peers = read_map(&mut r, read_peer)?;
@@ -82,14 +82,14 @@ impl Recorded for Ring {
             _ => return Err(r.refuse("phase 0 or 1").into()),
         };
         r.end()?;
-        let out = Outbox::with_bound(OUTBOX);
+        let out = Outbox::with_bound(MAX_OUTPUTS);
         Ok(Self {
             node,
             epoch,
             nodes,
             phase,
             promised,
-            persists,
+            write_count,
             peers,
             clients,
             sent,
@@ -125,13 +125,13 @@ fn read_address(r: &mut Reader<'_>) -> Result<SocketAddr, Malformed> {
 }
 
 fn put_peer(w: &mut Writer, peer: &Peer) {
-    w.u64(peer.epoch).u64(peer.heard_at.0).u8(peer.hears_me.into()).u64(peer.promised);
+    w.u64(peer.epoch).u64(peer.last_heartbeat.0).u8(peer.hears_me.into()).u64(peer.promised);
 }
 
 fn read_peer(r: &mut Reader<'_>) -> Result<Peer, Malformed> {
     Ok(Peer {
         epoch: r.u64("an epoch")?,
-        heard_at: Mono(r.u64("a time")?),
+        last_heartbeat: Mono(r.u64("a time")?),
         hears_me: r.u8("a flag")? != 0,
         promised: r.u64("a promise")?,
     })
@@ -171,7 +171,7 @@ fn read_clients(r: &mut Reader<'_>) -> Result<Clients, Malformed> {
 
 fn put_view(w: &mut Writer, view: &View) {
     put_members(ipc::put_ring(w, view.ring), &view.members);
-    put_map(w, &view.heard_at, |w, at| {
+    put_map(w, &view.last_heartbeat, |w, at| {
         w.u64(at.0);
     });
     w.u64(view.delivered).u64(view.stable).u64(view.first).u64(view.last_seq);
@@ -191,9 +191,9 @@ fn put_view(w: &mut Writer, view: &View) {
 
 fn read_view(r: &mut Reader<'_>) -> Result<View, Malformed> {
     Ok(View {
-        ring: ipc::ring(r)?,
+        ring: ipc::read_ring(r)?,
         members: read_members(r)?,
-        heard_at: read_map(r, |r| Ok(Mono(r.u64("a time")?)))?,
+        last_heartbeat: read_map(r, |r| Ok(Mono(r.u64("a time")?)))?,
         delivered: r.u64("a sequence")?,
         stable: r.u64("a sequence")?,
         first: r.u64("a number")?,
@@ -208,7 +208,7 @@ fn read_view(r: &mut Reader<'_>) -> Result<View, Malformed> {
 
 fn read_pending(r: &mut Reader<'_>) -> Result<VecDeque<super::message::Message>, Malformed> {
     let count = r.u8("a number of messages")?;
-    if usize::from(count) > PENDING {
+    if usize::from(count) > MAX_PENDING {
         return Err(r.refuse("at most 64 pending messages"));
     }
     (0..count).map(|_| read_message(r)).collect()

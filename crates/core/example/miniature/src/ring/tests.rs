@@ -1,13 +1,14 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use sansio::edge::{Channel, Conn, Credentials, Frame};
+use sansio::observe::RingId;
 use sansio::{Recorded, Rng, Wall};
 
 use super::message::Message;
 use super::*;
 use crate::ipc::{FROM_START, MCAST, TRACK, VIEW, ViewEvent, encode_mcast};
 
-/// Rings joined by a network that loses nothing, with disks that answer at once.
+/// Ring daemons on a lossless network, with disks that complete writes immediately.
 struct Net {
     now: Mono,
     rings: BTreeMap<Node, Ring>,
@@ -16,7 +17,7 @@ struct Net {
     events: Vec<(Node, Event)>,
     frames: Vec<(Node, Frame)>,
     disks: BTreeMap<Node, Vec<u8>>,
-    disk_answers: bool,
+    completes_writes: bool,
 }
 
 fn address(node: Node) -> SocketAddr {
@@ -44,7 +45,7 @@ impl Net {
             events: Vec::new(),
             frames: Vec::new(),
             disks: BTreeMap::new(),
-            disk_answers: true,
+            completes_writes: true,
         }
     }
 
@@ -63,7 +64,7 @@ impl Net {
         for output in outputs {
             match output {
                 Output::Send { to, bytes, .. } => self.wires.push_back((node, to, bytes)),
-                Output::Persist { id, bytes, .. } if self.disk_answers => {
+                Output::Persist { id, bytes, .. } if self.completes_writes => {
                     self.disks.insert(node, bytes);
                     self.input(node, Input::Persisted(id));
                 }
@@ -102,17 +103,17 @@ impl Net {
         let (node, conn) = (Node(node), Conn(1 << 32));
         let (service, peer) = (SERVICE.to_string(), Credentials::default());
         self.input(node, Input::Accepted { conn, service, peer });
-        self.ask(node, TRACK, Vec::new());
+        self.request(node, TRACK, Vec::new());
     }
 
-    fn ask(&mut self, node: Node, id: i32, body: Vec<u8>) {
+    fn request(&mut self, node: Node, id: i32, body: Vec<u8>) {
         let frame = Frame { channel: Channel::Request, id, error: 0, body };
         self.input(node, Input::Frame { conn: Conn(1 << 32), frame });
     }
 
-    fn say(&mut self, node: u32, text: &str) {
+    fn multicast(&mut self, node: u32, text: &str) {
         let ring = self.rings[&Node(node)].phase.view().unwrap().ring;
-        self.ask(Node(node), MCAST, encode_mcast(ring, text.as_bytes()));
+        self.request(Node(node), MCAST, encode_mcast(ring, text.as_bytes()));
     }
 
     fn delivered(&self, node: u32) -> Vec<(u32, u64)> {
@@ -158,7 +159,7 @@ fn messages_arrive_everywhere_in_one_order() {
     }
     for round in 0..30 {
         for node in 1..=3 {
-            net.say(node, &format!("{round}"));
+            net.multicast(node, &format!("{round}"));
         }
         net.run(5);
     }
@@ -176,25 +177,28 @@ fn a_commit_for_others_than_were_invited_is_none() {
     let ring = RingId { seq: 9, rep: Node(1) };
     let invited = BTreeMap::from([(Node(1), 1), (Node(2), 2)]);
     let invented: BTreeMap<Node, u64> = (1..=5).map(|n| (Node(n), u64::from(n))).collect();
-    let mut say = |body: Body| {
+    let mut multicast = |body: Body| {
         let bytes = Datagram { sender: Node(1), epoch: 1, body }.encode();
         let from = address(Node(1));
         net.input(Node(2), Input::Datagram { link: Link(0), from, bytes });
         net.rings[&Node(2)].state()
     };
-    assert_eq!(say(Body::Propose { ring, members: invited.clone() }), "promise");
-    assert_eq!(say(Body::Commit { ring, members: invented, flush: vec![] }), "promise");
-    assert_eq!(say(Body::Commit { ring, members: invited, flush: vec![] }), "member-inquorate");
+    assert_eq!(multicast(Body::Propose { ring, members: invited.clone() }), "promise");
+    assert_eq!(multicast(Body::Commit { ring, members: invented, flush: vec![] }), "promise");
+    assert_eq!(
+        multicast(Body::Commit { ring, members: invited, flush: vec![] }),
+        "member-inquorate"
+    );
 }
 
 #[test]
 fn nothing_is_sent_before_the_promise_is_durable() {
     let mut net = Net::new(3);
-    net.disk_answers = false;
+    net.completes_writes = false;
     net.run(3000);
     assert!((1..=3).all(|node| net.members(node).is_empty()));
     let formed = |(_, _, bytes): &(Node, SocketAddr, Vec<u8>)| {
-        !matches!(Datagram::decode(bytes).unwrap().body, Body::Beat(_))
+        !matches!(Datagram::decode(bytes).unwrap().body, Body::Heartbeat(_))
     };
     assert!(!net.wires.iter().any(formed), "only beats are on the wire");
 }
@@ -219,9 +223,9 @@ fn a_client_with_an_old_view_is_refused() {
     let mut seen = net.frames.iter().filter(|(_, f)| f.channel == Channel::Event && f.id == VIEW);
     let view = ViewEvent::decode(&seen.next_back().unwrap().1.body).unwrap();
     let stale = RingId { seq: view.ring.seq - 1, ..view.ring };
-    net.ask(Node(1), MCAST, encode_mcast(stale, b"x"));
+    net.request(Node(1), MCAST, encode_mcast(stale, b"x"));
     assert_eq!(net.frames.last().unwrap().1.error, -116);
-    net.ask(Node(1), MCAST, encode_mcast(view.ring, b"x"));
+    net.request(Node(1), MCAST, encode_mcast(view.ring, b"x"));
     let answer = net.frames.iter().rfind(|(_, f)| f.channel == Channel::Response).unwrap();
     assert_eq!(answer.1.error, 0);
 }
@@ -233,14 +237,14 @@ fn a_client_that_must_see_a_ring_from_its_start_gets_a_new_one() {
     net.run(1000);
     let ring = |net: &Net| net.rings[&Node(1)].phase.view().unwrap().ring;
     let first = ring(&net);
-    net.ask(Node(1), TRACK, FROM_START.to_vec());
+    net.request(Node(1), TRACK, FROM_START.to_vec());
     net.run(1000);
     assert_eq!(ring(&net), first, "nothing has been missed");
-    net.ask(Node(1), MCAST, encode_mcast(first, b"x"));
-    net.ask(Node(1), TRACK, Vec::new());
+    net.request(Node(1), MCAST, encode_mcast(first, b"x"));
+    net.request(Node(1), TRACK, Vec::new());
     net.run(1000);
     assert_eq!(ring(&net), first, "who does not mind joins late");
-    net.ask(Node(1), TRACK, FROM_START.to_vec());
+    net.request(Node(1), TRACK, FROM_START.to_vec());
     net.run(1000);
     assert!(ring(&net).seq > first.seq);
 }
@@ -253,7 +257,7 @@ fn nobody_takes_the_whole_window() {
     let ring = net.rings[&Node(1)].phase.view().unwrap().ring;
     assert_eq!(ring.rep, Node(1));
     for _ in 0..20 {
-        net.ask(Node(1), MCAST, encode_mcast(ring, b"x"));
+        net.request(Node(1), MCAST, encode_mcast(ring, b"x"));
     }
     assert_eq!(net.rings[&Node(1)].phase.view().unwrap().last_seq, 8, "half of 16");
     net.run(2000);
@@ -278,7 +282,7 @@ fn a_snapshot_resumes_to_an_equal_ring() {
         net.run(50);
         if step == 30 {
             net.client(1);
-            (0..20).for_each(|_| net.say(1, "x"));
+            (0..20).for_each(|_| net.multicast(1, "x"));
         }
         for ring in net.rings.values() {
             if let Some(snapshot) = ring.snapshot() {
@@ -307,15 +311,15 @@ fn hostile_datagrams_change_nothing_and_break_nothing() {
     let mut rng = Rng::new(7);
     let samples: Vec<(Node, Vec<u8>)> = {
         net.client(1);
-        net.say(1, "seed");
+        net.multicast(1, "seed");
         net.wires.iter().map(|(from, _, bytes)| (*from, bytes.clone())).collect()
     };
     for _ in 0..5000 {
         let (_, bytes) = rng.pick(&samples).unwrap();
         let mut bytes = bytes.clone();
         for _ in 0..rng.range(1, 4) {
-            let place = usize::try_from(rng.below(bytes.len() as u64)).unwrap();
-            bytes[place] = u8::try_from(rng.below(256)).unwrap();
+            let offset = usize::try_from(rng.below(bytes.len() as u64)).unwrap();
+            bytes[offset] = u8::try_from(rng.below(256)).unwrap();
         }
         bytes.truncate(usize::try_from(rng.range(0, bytes.len() as u64)).unwrap());
         let from = address(Node(u32::try_from(rng.range(1, 4)).unwrap()));
@@ -331,7 +335,7 @@ fn every_datagram_survives_its_bytes() {
     let members = BTreeMap::from([(Node(1), 7), (Node(2), 8)]);
     let message = message::Message { sender: Node(2), epoch: 8, number: 4, bytes: vec![1] };
     let log = BTreeMap::from([(5, message.clone())]);
-    let old = Some(message::Old { ring, delivered: 5, log: log.clone() });
+    let old = Some(message::OldRing { ring, delivered: 5, log: log.clone() });
     let bodies = [
         Body::Propose { ring, members: members.clone() },
         Body::Accept(message::Accept { ring, old }),
@@ -349,8 +353,8 @@ fn every_datagram_survives_its_bytes() {
     }
 }
 
-/// A datagram that only a liar sends, from node 2 to node 1.
-fn lie(net: &mut Net, body: Body) {
+/// Injects a forged datagram from node 2 to node 1.
+fn inject_forged(net: &mut Net, body: Body) {
     let bytes = Datagram { sender: Node(2), epoch: 2, body }.encode();
     let from = address(Node(2));
     net.input(Node(1), Input::Datagram { link: Link(0), from, bytes });
@@ -364,11 +368,11 @@ fn promises_that_nobody_can_have_made_are_not_followed() {
         for _ in 0..40 {
             net.run(50);
             let heard = BTreeSet::from([Node(1)]);
-            let beat =
-                Beat { view: None, promised, delivered: 0, stable: 0, heard, leaving: false };
-            lie(&mut net, Body::Beat(beat));
+            let heartbeat =
+                Heartbeat { view: None, promised, delivered: 0, stable: 0, heard, leaving: false };
+            inject_forged(&mut net, Body::Heartbeat(heartbeat));
             let ring = RingId { seq: promised, rep: Node(2) };
-            lie(
+            inject_forged(
                 &mut net,
                 Body::Propose { ring, members: BTreeMap::from([(Node(1), 1), (Node(2), 2)]) },
             );
@@ -397,14 +401,14 @@ fn a_message_with_the_last_number_is_not_ordered() {
     let ring = net.rings[&Node(1)].phase.view().unwrap().ring;
     for number in [u64::MAX, u64::MAX - 1] {
         let message = Message { sender: Node(2), epoch: 2, number, bytes: vec![1] };
-        lie(&mut net, Body::Forward { ring, first: number, message });
+        inject_forged(&mut net, Body::Forward { ring, first: number, message });
     }
     net.run(1000);
     assert_eq!(net.members(1), [1, 2, 3]);
 }
 
-/// As many clients as a service takes, and a whole window that one datagram
-/// completes.
+/// One datagram closes the gap before a full window, which is then delivered to the maximum number
+/// of clients.
 #[test]
 fn a_window_for_all_clients_is_not_too_much_at_once() {
     const CLIENTS: u64 = 4096 + 64;
@@ -449,8 +453,8 @@ const CORPUS: &[(&str, &[u8])] = &[
     ),
 ];
 
-/// The fuzz corpus, a datagram in each file, with every byte cut and changed, each alone, to node 1 in and
-/// out of a ring.
+/// Feeds each datagram of the fuzz corpus to node 1, inside and outside a ring. It also truncates
+/// the datagram at each byte, and changes each byte.
 #[test]
 fn no_datagram_of_the_corpus_or_near_it_breaks_a_ring() {
     let mut net = Net::new(3);
@@ -458,7 +462,7 @@ fn no_datagram_of_the_corpus_or_near_it_breaks_a_ring() {
     let (member, now) = (net.rings[&Node(1)].clone(), net.now);
     assert_eq!(net.members(1), [1, 2, 3]);
     let alone = Net::new(3).rings.remove(&Node(1)).unwrap();
-    let hear = |ring: &Ring, bytes: &[u8]| {
+    let receive = |ring: &Ring, bytes: &[u8]| {
         let mut ring = ring.clone();
         let (from, bytes) = (address(Node(2)), bytes.to_vec());
         sansio::step(&mut ring, at(now), Input::Datagram { link: Link(0), from, bytes });
@@ -471,13 +475,13 @@ fn no_datagram_of_the_corpus_or_near_it_breaks_a_ring() {
         let bytes = &framed[3..];
         assert!(Datagram::decode(bytes).is_ok(), "{name}");
         for ring in [&member, &alone] {
-            hear(ring, bytes);
-            for place in 0..bytes.len() {
-                hear(ring, &bytes[..place]);
+            receive(ring, bytes);
+            for offset in 0..bytes.len() {
+                receive(ring, &bytes[..offset]);
                 for change in [0x01, 0x80, 0xff] {
                     let mut changed = bytes.to_vec();
-                    changed[place] ^= change;
-                    hear(ring, &changed);
+                    changed[offset] ^= change;
+                    receive(ring, &changed);
                 }
             }
         }
