@@ -8,9 +8,9 @@ use sansio::observe::{Node, PowerCause};
 use scenario::PowerMode;
 
 use super::Subject;
-use crate::cib::shape::Shape as CibShape;
-use crate::corosync::shape::Shape;
-use crate::fencer::shape::Shape as Fencers;
+use crate::stacks::cib::shape::Shape as CibShape;
+use crate::stacks::corosync::shape::Shape;
+use crate::stacks::fencer::shape::Shape as Fencers;
 use crate::{DiskWeather, Weather, World};
 
 const SECOND: u64 = 1_000_000_000;
@@ -196,7 +196,7 @@ impl Plan {
             Of::Corosync(shape) if shape.knet.is_some() => "knet",
             Of::Corosync(_) => "corosync",
             Of::Cib(_) => "cib",
-            Of::Fencer(_) => crate::fencer::NAME,
+            Of::Fencer(_) => crate::stacks::fencer::NAME,
         };
         super::subject(super::SUBJECTS, name).expect("every stack of a plan is a subject")
     }
@@ -261,7 +261,7 @@ impl Fault {
             Fault::Start(node) => world.start(*node),
             Fault::Configure(node, number) => world.configure(*node, *number),
             Fault::Order(node, order) => {
-                known(world.order(*node, crate::corosync::CLIENT, order));
+                known(world.order(*node, crate::stacks::corosync::CLIENT, order));
                 world.counters.count(counter_of(order));
             }
             Fault::Inject(from, to, count, within_ns) => {

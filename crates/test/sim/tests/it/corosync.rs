@@ -3,8 +3,8 @@
 
 use sansio::observe::{Event, Node, RingId};
 use sim::campaign::{self, Extent, Plan, Subject};
-use sim::corosync::Corosync;
-use sim::corosync::shape::Shape;
+use sim::stacks::corosync::Corosync;
+use sim::stacks::corosync::shape::Shape;
 use sim::{Config, Keep, World};
 
 const SECOND: u64 = 1_000_000_000;

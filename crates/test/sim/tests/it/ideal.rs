@@ -2,11 +2,11 @@
 
 use sansio::observe::{Node, PowerCause};
 use sim::campaign::{self, Of, Plan};
-use sim::corosync::shape::{Shape, configuration};
-use sim::corosync::{CLIENT, DAEMON};
+use sim::stacks::corosync::shape::{Shape, configuration};
+use sim::stacks::corosync::{CLIENT, DAEMON};
 use sim::{Keep, World};
 
-use crate::corosync::{form, standing, world};
+use crate::stacks::corosync::{form, standing, world};
 
 const MS: u64 = 1_000_000;
 const SECOND: u64 = 1000 * MS;

@@ -3,12 +3,12 @@
 use sansio::edge::Link;
 use sansio::observe::{Event, Node};
 use sim::campaign::{Fault, LinkFault};
-use sim::corosync::knet::KnetShape;
-use sim::corosync::shape::{Shape, Work};
-use sim::corosync::{Corosync, DAEMON};
+use sim::stacks::corosync::knet::KnetShape;
+use sim::stacks::corosync::shape::{Shape, Work};
+use sim::stacks::corosync::{Corosync, DAEMON};
 use sim::{Config, Keep, World};
 
-use crate::corosync::form;
+use crate::stacks::corosync::form;
 
 const MILLI: u64 = 1_000_000;
 const SECOND: u64 = 1_000 * MILLI;

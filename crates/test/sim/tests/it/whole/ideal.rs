@@ -2,7 +2,7 @@
 
 use sim::Keep;
 use sim::campaign::{self, Subject};
-use sim::whole::campaign::IdealCluster;
+use sim::stacks::whole::campaign::IdealCluster;
 
 #[test]
 fn plans_pass_without_datagrams_and_tracing_keeps_their_hash() {

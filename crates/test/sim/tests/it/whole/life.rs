@@ -4,8 +4,8 @@ use std::path::Path;
 
 use sansio::observe::{Event, Node, PowerCause, Step};
 use scenario::Scenario;
-use sim::whole::campaign::DECIDES;
-use sim::whole::{RESOURCE, Whole, run_scenario};
+use sim::stacks::whole::campaign::DECIDES;
+use sim::stacks::whole::{RESOURCE, Whole, run_scenario};
 use sim::{Config, Keep, Outcome, World};
 
 const SECOND: u64 = 1_000_000_000;
@@ -258,7 +258,7 @@ fn transient_attributes_survive_a_respawn_of_attrd_but_not_a_reboot() {
         world.nodes().into_iter().for_each(|node| world.start(node));
         until(&mut world, 60, "a settled cluster", is_settled);
         for node in world.nodes() {
-            world.order(node, sim::corosync::CLIENT, "standby-until-reboot").unwrap();
+            world.order(node, sim::stacks::corosync::CLIENT, "standby-until-reboot").unwrap();
         }
         world.run_until(world.now() + 10 * SECOND);
         assert_eq!(holders(&world), [], "seed {seed}");

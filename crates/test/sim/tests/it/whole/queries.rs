@@ -8,8 +8,8 @@ use messaging::peer_query::{Answer, Inquiry, NoAnswer, Responder};
 use sansio::edge::{self, Conn, Daemon, Input, Output, Spawn};
 use sansio::observe::{Node, PowerCause};
 use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Rng, Secrets};
-use sim::corosync::Corosync;
-use sim::corosync::shape::Shape;
+use sim::stacks::corosync::Corosync;
+use sim::stacks::corosync::shape::Shape;
 use sim::{AgentCall, Boot, Config, Coverage, DaemonSpec, Machine, Stack, World};
 
 const SECOND: u64 = 1_000_000_000;
@@ -96,7 +96,7 @@ impl Stack for QueryStack {
             return self.0.boot(0, boot);
         }
         let responder = Responder::new(boot.now, 1, Conn(1000), boot.node.to_string(), Vec::new());
-        sim::whole::driven(QueryNode {
+        sim::stacks::whole::driven(QueryNode {
             node: boot.node,
             responder,
             inquiry: None,

@@ -3,7 +3,7 @@
 use sansio::observe::{Event, Node, Observation, Step};
 use sim::Keep;
 use sim::campaign::{Fault, HostFault, Plan, Subject, Timed, run};
-use sim::whole::campaign::RemoteCluster;
+use sim::stacks::whole::campaign::RemoteCluster;
 
 const SECOND: u64 = 1_000_000_000;
 const FAULT_AT: u64 = 20 * SECOND;

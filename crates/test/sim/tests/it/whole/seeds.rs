@@ -2,7 +2,7 @@
 //! the same ones, faster, and repeats one.
 
 use sim::campaign::{Extent, campaign, never_reached};
-use sim::whole::campaign::{Cluster, Failover, RemoteCluster};
+use sim::stacks::whole::campaign::{Cluster, Failover, RemoteCluster};
 
 /// From so many seeds on everything must have occurred.
 const ENOUGH_TO_REACH_ALL: u64 = 300;

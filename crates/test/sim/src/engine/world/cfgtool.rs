@@ -1,0 +1,42 @@
+//! `corosync-cfgtool`, as a client that has no process in the world.
+
+use corosync_proto::Status;
+use sansio::edge::{Channel, Conn, Credentials, Frame, Input};
+use sansio::observe::Node;
+
+use super::output::ACCEPTED;
+use super::{What, World};
+use crate::stacks::corosync::CFG_RELOAD;
+use crate::engine::local::Pid;
+
+const RETRY_NS: u64 = 100_000_000;
+
+impl World {
+    /// Runs `corosync-cfgtool -R` on the node: every member of its ring reloads corosync.conf.
+    /// Nothing happens if Corosync does not run there.
+    pub fn reload_corosync(&mut self, node: Node) {
+        let Some(pid) = self.socket_owner(node) else { return };
+        let Some(slot) = self.slot(pid) else { return };
+        slot.accepted += 1;
+        let conn = Conn(ACCEPTED + slot.accepted);
+        slot.cfgtools.insert(conn);
+        let body = corosync_proto::Layout::response(24).finish();
+        let frame = Frame { channel: Channel::Request, id: CFG_RELOAD, error: 0, body };
+        let peer = Credentials::default();
+        self.tell(pid, Input::Accepted { conn, service: "cfg".into(), peer });
+        self.tell(pid, Input::Frame { conn, frame });
+    }
+
+    /// Handles Corosync's response if `conn` is a tool's. Corosync refuses a reload while it
+    /// synchronizes, and the tool then retries.
+    pub(super) fn answer_cfgtool(&mut self, pid: Pid, conn: Conn, frame: &Frame) {
+        if !self.slot(pid).is_some_and(|slot| slot.cfgtools.remove(&conn)) {
+            return;
+        }
+        let input = Input::Closed { conn, why: "the tool has exited".into() };
+        self.after(0, What::Tell { pid, input });
+        if frame.error == Status::TryAgain.code() {
+            self.after(RETRY_NS, What::ReloadCorosync(pid.node));
+        }
+    }
+}

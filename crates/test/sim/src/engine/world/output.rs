@@ -1,0 +1,286 @@
+//! What daemons want done: local connections and the disk.
+
+use sansio::edge::{Conn, Credentials, Frame, Input, Lane, Level, Output, UnitAnswer, UnitRefusal};
+use sansio::observe::Node;
+
+use super::node::Item;
+use super::{What, World};
+use crate::engine::disk::Crash;
+use crate::engine::local::{End, Pid, Queued};
+
+/// Accepted connections are numbered from here.
+pub(super) const ACCEPTED: u64 = 1 << 32;
+
+impl World {
+    pub(super) fn perform(&mut self, pid: Pid, output: Output<&'static str>) {
+        match output {
+            Output::Send { link, to, bytes } => self.send(pid, link, to, &bytes),
+            Output::Network(order) => self.change_network(pid.node, &order),
+            Output::Connect { conn, service } => {
+                let delay = self.local_delay(pid.node);
+                self.after(delay, What::Connect { pid, conn, service });
+            }
+            Output::Dial { conn, host, port, security, timeout } => {
+                self.dial(End { pid, conn }, (&host, port), security, timeout);
+            }
+            Output::Listen { id, port, security, .. } => self.listen(pid, id, port, security),
+            Output::StopListening(id) => self.stop_listening(pid, id),
+            Output::Frame { conn, frame } => self.queue_frame(pid, conn, frame),
+            Output::FlowControl { conn, level } => self.flow_control(pid, conn, level),
+            Output::Close { conn, why } => self.close(pid, conn, why),
+            Output::Spawn(spawn) => self.spawn(pid, &spawn),
+            Output::Kill(child) => self.kill_child(pid, child),
+            Output::Persist { id, name, bytes } => {
+                let (now, slot) = (self.now, pid.slot);
+                let node = self.nodes.get_mut(&pid.node).expect("it runs there");
+                let end = node.disk.begin(&mut self.rng.disk, now, slot, (id, name, bytes));
+                self.after(end - now, What::DiskDone { pid });
+            }
+            Output::Files { id, lane, steps } => {
+                let (now, slot) = (self.now, pid.slot);
+                let node = self.nodes.get_mut(&pid.node).expect("it runs there");
+                let end = node.disk.begin_files(&mut self.rng.disk, now, (slot, lane), (id, steps));
+                self.after(end - now, What::FilesDone { pid, lane });
+            }
+            Output::Job { id, job } => self.start_job(pid, id, job),
+            Output::CancelJob(id) => self.cancel_job(pid, id),
+            Output::Log { level, text, .. } => self.log(pid, level, &text),
+            Output::ReadConfig => {
+                let number = self.node(pid.node).configuration;
+                self.node(pid.node).read_key = self.stack.key(number);
+                let read = self.stack.configuration(pid.node, &self.layout, number);
+                let input = Input::ConfigRead(read);
+                let delay = self.local_delay(pid.node);
+                self.after(delay, What::Tell { pid, input });
+            }
+            Output::Unit { id, .. } => {
+                let why = "simulated nodes have no service manager".into();
+                let answer = UnitAnswer::Refused(UnitRefusal::Unreachable(why));
+                let delay = self.local_delay(pid.node);
+                self.after(delay, What::Tell { pid, input: Input::Unit { id, answer } });
+            }
+            // Every client here is root, and no log has a file.
+            Output::Allow { .. }
+            | Output::ReopenLogs
+            | Output::SetLogs(_)
+            | Output::DumpRecording
+            | Output::ReadMachine
+            | Output::Watchdog(_)
+            | Output::Process(_)
+            | Output::Reset(_)
+            | Output::Flush
+            | Output::LookAtLinks => {}
+            Output::Observe(event) => self.observe(pid.node, event),
+            Output::Ready => {
+                if let Some(slot) = self.slot(pid) {
+                    slot.ready = true;
+                }
+            }
+            Output::Exit { .. } => unreachable!("whoever drains ends the daemon"),
+        }
+    }
+
+    fn log(&mut self, pid: Pid, level: Level, text: &str) {
+        self.keyed_line(pid, (level as u32, text), format_args!("{level:?}: {text}"));
+    }
+
+    fn local_delay(&mut self, node: Node) -> u64 {
+        let (least, most) = self.processes.local_ns;
+        let most = most + self.node(node).local_slow_ns;
+        self.rng.local.range(least, most)
+    }
+
+    pub(super) fn connect(&mut self, pid: Pid, conn: Conn, service: String) {
+        if self.slot(pid).is_none() {
+            return;
+        }
+        let serves = |(slot, spec): (usize, &crate::DaemonSpec)| {
+            spec.services.contains(&service.as_str()) && self.stack.runs(pid.node, slot)
+        };
+        let server = self.stack.daemons().iter().enumerate().position(serves);
+        let server = server.and_then(|slot| self.pid(pid.node, slot));
+        let ready = |world: &mut Self, pid| world.slot(pid).is_some_and(|slot| slot.ready);
+        let Some(server) = server.filter(|server| *server == pid || ready(self, *server)) else {
+            self.counters.count("fault: connection refused");
+            return self.tell(pid, Input::Closed { conn, why: "connection refused".into() });
+        };
+        let number = {
+            let Some(slot) = self.slot(server) else { return };
+            slot.accepted += 1;
+            Conn(ACCEPTED + slot.accepted)
+        };
+        let credentials = |pid: Pid| Credentials {
+            pid: 100 + u32::try_from(pid.life).unwrap_or(u32::MAX - 100),
+            ..Credentials::default()
+        };
+        self.locals.open(End { pid, conn }, End { pid: server, conn: number });
+        let accepted = Input::Accepted { conn: number, service, peer: credentials(pid) };
+        self.tell(server, accepted);
+        self.after(
+            0,
+            What::Tell { pid, input: Input::Connected { conn, peer: credentials(server) } },
+        );
+    }
+
+    fn queue_frame(&mut self, pid: Pid, conn: Conn, frame: Frame) {
+        if let Some((stream, end)) = self.tcp.find(pid, conn) {
+            return self.send_on_stream(stream, end, frame);
+        }
+        let Some((local, end)) = self.locals.find(pid, conn) else {
+            return self.answer_cfgtool(pid, conn, &frame);
+        };
+        self.trace.bytes(&frame.body);
+        match self.locals.push(local, end, frame) {
+            Queued::Fine => {}
+            Queued::NowBlocked => {
+                self.counters.count("ipc: blocked");
+                self.after(0, What::Tell { pid, input: Input::Blocked(conn) });
+            }
+            Queued::Overflow => {
+                self.counters.count("ipc: dropped, its queue was full");
+                return self.drop_connection(local, "its queue was full");
+            }
+        }
+        self.schedule_transfer(local, end);
+    }
+
+    fn schedule_transfer(&mut self, local: u64, end: usize) {
+        let Some(entry) = self.locals.entry(local) else { return };
+        let node = entry.ends[end].pid.node;
+        let held = end == 0 && entry.held;
+        let flow = &mut entry.flows[end];
+        let something = !flow.queue.is_empty() && !held || flow.ending.is_some();
+        if something && !flow.scheduled {
+            flow.scheduled = true;
+            let delay = self.local_delay(node);
+            self.after(delay, What::Transfer { local, end });
+        }
+    }
+
+    pub(super) fn transfer(&mut self, local: u64, end: usize) {
+        let Some(entry) = self.locals.entry(local) else { return };
+        entry.flows[end].scheduled = false;
+        let (sender, receiver) = (entry.ends[end], entry.ends[1 - end]);
+        let held = end == 0 && entry.held && entry.flows[end].ending.is_none();
+        let paused = self.slot(receiver.pid).is_some_and(|slot| slot.paused_at.is_some());
+        if held || paused {
+            return; // scheduled again when it is let go on
+        }
+        let Some((frame, writable)) = self.locals.pop(local, end) else {
+            return self.end_of_flow(local, end);
+        };
+        if writable {
+            self.counters.count("ipc: writable again");
+            let input = Input::Writable(sender.conn);
+            self.after(0, What::Tell { pid: sender.pid, input });
+        }
+        self.schedule_transfer(local, end);
+        let (channel, id, len) = (frame.channel, frame.id, frame.body.len());
+        let text = format_args!("gets {channel:?} {id} of {len} bytes");
+        self.keyed_line(receiver.pid, (channel as u32, id, len), text);
+        self.give(receiver.pid, Item::Input(Input::Frame { conn: receiver.conn, frame }));
+    }
+
+    /// All that the sender queued has been read: the receiver learns that it ended.
+    fn end_of_flow(&mut self, local: u64, end: usize) {
+        let Some(entry) = self.locals.entry(local) else { return };
+        let Some(why) = entry.flows[end].ending.clone() else { return };
+        let receiver = entry.ends[1 - end];
+        self.locals.remove(local);
+        self.tell(receiver.pid, Input::Closed { conn: receiver.conn, why });
+    }
+
+    fn flow_control(&mut self, pid: Pid, conn: Conn, level: u8) {
+        let Some((local, 1)) = self.locals.find(pid, conn) else { return };
+        if let Some(entry) = self.locals.entry(local) {
+            entry.held = level > 0;
+        }
+        self.counters.count(if level > 0 { "ipc: held back" } else { "ipc: served again" });
+        self.schedule_transfer(local, 0);
+    }
+
+    fn close(&mut self, pid: Pid, conn: Conn, why: String) {
+        if let Some((local, end)) = self.locals.find(pid, conn) {
+            self.finish_flow(local, end, why);
+        } else if let Some((stream, end)) = self.tcp.find(pid, conn) {
+            self.close_socket(stream, end);
+        }
+    }
+
+    /// `end` sends and reads nothing more.
+    fn finish_flow(&mut self, local: u64, end: usize, why: String) {
+        let Some(entry) = self.locals.entry(local) else { return };
+        entry.flows[1 - end].queue.clear();
+        if entry.flows[1 - end].ending.is_some() {
+            self.locals.remove(local); // both are gone
+            return;
+        }
+        entry.flows[end].ending = Some(why);
+        self.schedule_transfer(local, end);
+    }
+
+    /// Both sides learn at once that a connection is gone.
+    fn drop_connection(&mut self, local: u64, why: &str) {
+        let Some(entry) = self.locals.remove(local) else { return };
+        for end in entry.ends {
+            let input = Input::Closed { conn: end.conn, why: why.to_string() };
+            self.after(0, What::Tell { pid: end.pid, input });
+        }
+    }
+
+    /// A daemon is gone: what it queued is still read, then the other side learns it.
+    pub(super) fn end_connections(&mut self, pid: Pid) {
+        for (local, end) in self.locals.of(pid) {
+            self.finish_flow(local, end, "the other side is gone".into());
+        }
+    }
+
+    /// Everything on the node is gone at once.
+    pub(super) fn forget_connections(&mut self, pid: Pid) {
+        for (local, _) in self.locals.of(pid) {
+            self.locals.remove(local);
+        }
+    }
+
+    pub(super) fn resume_connections(&mut self, pid: Pid) {
+        for (local, end) in self.locals.of(pid) {
+            self.schedule_transfer(local, 1 - end);
+        }
+    }
+
+    pub(super) fn disk_done(&mut self, pid: Pid) {
+        if self.slot(pid).is_none() {
+            return;
+        }
+        let node = self.nodes.get_mut(&pid.node).expect("it runs there");
+        let Some((id, errno)) = node.disk.finish(&mut self.rng.disk, pid.slot) else { return };
+        let input =
+            if errno == 0 { Input::Persisted(id) } else { Input::PersistFailed { id, errno } };
+        self.counters.count(match errno {
+            0 => "disk: written",
+            28 => "fault: disk full",
+            _ => "fault: disk write failed",
+        });
+        self.tell(pid, input);
+    }
+
+    pub(super) fn files_done(&mut self, pid: Pid, lane: Lane) {
+        if self.slot(pid).is_none() {
+            return;
+        }
+        let node = self.nodes.get_mut(&pid.node).expect("it runs there");
+        let at = (pid.slot, lane);
+        let Some((id, outcome)) = node.disk.finish_files(&mut self.rng.disk, at) else { return };
+        self.counters.count(match &outcome {
+            Ok(_) => "disk: steps done",
+            Err(_) => "fault: steps failed",
+        });
+        self.tell(pid, Input::FilesDone { id, outcome });
+    }
+
+    pub(super) fn count_crash(&mut self, crash: Crash) {
+        self.counters.add("fault: unsynced write lost", crash.lost);
+        self.counters.add("disk: unanswered write kept", crash.kept);
+        self.counters.add("fault: answered write lost", crash.betrayed);
+    }
+}

@@ -1,0 +1,233 @@
+//! Campaigns of the CIB manager.
+
+mod menu;
+mod profile;
+
+use sansio::Rng;
+use sansio::observe::Node;
+use scenario::Picture;
+
+use super::draw::{Maker, SECOND};
+use super::plan::{Of, Plan};
+use super::{Recovery, Runner, Subject, whole_ring};
+use crate::stacks::cib::CibManager;
+use crate::stacks::cib::shape::Shape;
+use crate::{Stack, World};
+
+use profile::Profile;
+
+/// The CIB manager on the membership daemon.
+pub(super) struct Cib;
+
+impl Subject for Cib {
+    fn name(&self) -> &'static str {
+        "cib"
+    }
+
+    fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
+        let mut rng = Rng::new(seed).fork(0x00c1_b0c1);
+        let profile = Profile::draw(&mut rng);
+        plan(seed, rng, profile, nodes)
+    }
+
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
+    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+        let rng = Rng::new(seed).fork(0x00c1_b0c2);
+        match Profile::for_mutant(mutant) {
+            Some(profile) => plan(seed, rng, profile, None),
+            None => self.plan(seed, None),
+        }
+    }
+
+    fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
+        Box::new(CibManager::new(shape(plan).clone()))
+    }
+
+    fn faults(&self) -> &'static [&'static str] {
+        FAULTS
+    }
+
+    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
+        UNREACHABLE
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        let all = based::MUTANTS.iter().chain(messaging::cpg::MUTANTS);
+        all.copied().filter(|mutant| !is_hardly_met(mutant)).collect()
+    }
+}
+
+impl Recovery for Cib {
+    fn settings(&self, plan: &Plan, settings: &mut scenario::checkers::Settings) {
+        settings.watched = true;
+        settings.may_restart_lower = settings.votes.keys().copied().collect();
+        settings.pause_ns = u64::from(shape(plan).ring.token_ms) * 1_600_000;
+    }
+
+    /// Rings of parts merge with each other, daemons start again, joins that were
+    /// interrupted begin anew, and digests are compared after five seconds.
+    fn converge_ns(&self, _: &Plan) -> u64 {
+        90 * SECOND
+    }
+
+    fn heal(&self, world: &mut World) {
+        for node in world.nodes() {
+            world.order(node, crate::stacks::corosync::CLIENT, "quiet").expect("the client is a daemon");
+        }
+    }
+
+    /// One quorate ring of all, and what the ledger misses.
+    fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
+        whole_ring(picture, &world.nodes()).or_else(|| world.stack().obstacle())
+    }
+
+    fn nudge(&self, world: &mut World) {
+        for node in world.nodes() {
+            for order in ["quiet", "probe"] {
+                world.order(node, crate::stacks::corosync::CLIENT, order).expect("the client is a daemon");
+            }
+        }
+    }
+}
+
+fn shape(plan: &Plan) -> &Shape {
+    match &plan.of {
+        Of::Cib(shape) => shape,
+        Of::Miniature { .. } | Of::Corosync(_) | Of::Fencer(_) | Of::Other(_) => {
+            unreachable!("a plan of another stack")
+        }
+    }
+}
+
+fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
+    let nodes = nodes.unwrap_or_else(|| profile.nodes(&mut rng));
+    let shape = profile.shape(&mut rng, nodes);
+    let length = rng.range(8, 20) * SECOND;
+    let mut maker = Maker {
+        nodes: (1..=nodes).map(Node).collect(),
+        daemons: vec![crate::stacks::corosync::DAEMON, crate::stacks::cib::DAEMON, crate::stacks::corosync::CLIENT],
+        rng,
+        faults: Vec::new(),
+        length,
+    };
+    maker.make(profile.menu());
+    let Maker { mut rng, mut faults, length, .. } = maker;
+    faults.sort_by_key(|timed| timed.at);
+    let bounds = [64, 256, 256];
+    Plan {
+        seed,
+        nodes,
+        of: Of::Cib(Box::new(shape)),
+        local_bound: rng.pick(&bounds).copied().unwrap_or(256),
+        shadow: rng.chance(100),
+        faults,
+        heal_at: length + SECOND,
+    }
+}
+
+/// Mistakes that whole clusters hardly meet, and why; the rules' own tests find
+/// them (`cargo nextest run -p based -p cpg-client`).
+const HARDLY_MET: &[(&str, &str)] = &[
+    ("BASED-1/remove", "no client of the campaign writes where it may only read"),
+    ("BASED-1/weaken", "every client of the campaign is root"),
+    ("BASED-2/remove", "a join has a CIB sent to all before digests are compared"),
+    ("BASED-2/weaken", "a join has a CIB sent to all before digests are compared"),
+    ("BASED-3/remove", "nobody sends a peer what it does with itself alone"),
+    ("BASED-3/weaken", "nobody sends a peer what it does with itself alone"),
+    ("BASED-4/remove", "every node of the campaign knows transactions"),
+    ("BASED-4/weaken", "a whole CIB more changes nothing"),
+    ("BASED-5/remove", "the driver gives up whom the daemon does not"),
+    ("BASED-5/weaken", "every client of the campaign is root"),
+    ("BASED-17/remove", "every client of the campaign is root"),
+    ("BASED-17/weaken", "every client of the campaign is root"),
+    ("BASED-18/remove", "who is not refused waits for the disk, which is well at the end"),
+    ("BASED-18/weaken", "who is not refused waits for the disk, which is well at the end"),
+    ("BASED-19/remove", "a controller that waits or is refused asks again until the disk is well"),
+    ("BASED-19/weaken", "a controller that waits or is refused asks again until the disk is well"),
+    (
+        "LINK-1/weaken",
+        "who is back in the group gets a whole CIB in the join, like one that started",
+    ),
+    ("LINK-2/remove", "a writer waits for his answer, and others do not depend on his order"),
+    ("LINK-2/weaken", "a writer waits for his answer, and others do not depend on his order"),
+];
+
+fn is_hardly_met(mutant: &str) -> bool {
+    HARDLY_MET.iter().any(|(name, _)| *name == mutant)
+}
+
+const FAULTS: &[&str] = &[
+    "copies: compared",
+    "fault: calendar jumps",
+    "fault: connection refused",
+    "fault: cut",
+    "fault: daemon killed",
+    "fault: daemon paused",
+    "fault: datagram doubled",
+    "fault: datagram lost",
+    "fault: disk full",
+    "fault: disk lost",
+    "fault: steps failed",
+    "fault: node frozen",
+    "fault: node killed",
+    "fault: node leaves in good order",
+    "fault: one-way cut",
+    "fault: slow local messages",
+    "fault: unsynced write lost",
+    "join: another node's CIB is taken",
+    "join: done",
+    "join: too long",
+    "join: versions differ",
+    "loss: gone with its node",
+    "loss: in a join",
+    "order: another admin_epoch",
+    "order: another feature set",
+    "order: many changes at once",
+    "refused: a patch that does not fit",
+    "refused: not there",
+    "refused: the disk is not well",
+    "refused: old data",
+    "refused: the schema",
+    "refused: there already",
+    "restart: without what nobody was told of",
+    "step: patch ignored",
+    "step: whole CIB asked for",
+    "step: whole CIB refused",
+    "step: whole CIB taken",
+    "write: acknowledged",
+    "write: bump",
+    "write: burst",
+    "write: bulk",
+    "write: create",
+    "write: delete",
+    "write: delete by an expression",
+    "write: modify",
+    "write: patch",
+    "write: replace",
+    "write: status",
+    "write: transaction",
+];
+
+/// Only the controller's part asks for quorum, and nobody watches shutdowns. Who
+/// has the node list has a membership daemon that also takes a join; messages come
+/// back and farewells are answered within the ten seconds that are waited for; a
+/// part of a message is refused, and a daemon leaves its group with messages
+/// unsent, only in a ring that is slower than these.
+const UNREACHABLE: &[(&str, &str)] = &[
+    ("based", "exit"),
+    ("based", "group"),
+    ("based", "leave"),
+    ("based", "quorum"),
+    ("based", "resend"),
+    ("based", "stuck"),
+    ("based", "watch"),
+    ("client", "group"),
+    ("client", "leave"),
+    ("client", "quorum"),
+    ("client", "resend"),
+    ("client", "stuck"),
+    ("client", "watch"),
+];

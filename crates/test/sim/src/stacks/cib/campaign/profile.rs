@@ -1,0 +1,145 @@
+//! Kinds of clusters: their levels, and what happens to them.
+
+use pcmk_types::FeatureSet;
+use sansio::Rng;
+use schema::Version;
+
+use crate::campaign::draw::{Draw, Maker};
+use crate::stacks::cib::shape::{Shape, Work};
+use crate::stacks::corosync::shape::Shape as Ring;
+
+/// A kind of cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Profile {
+    /// Anything.
+    Plain,
+    /// Disks and power are what is at stake.
+    Disks,
+    /// Partitions and joins are.
+    Joins,
+    /// Messages that go in parts.
+    Bulk,
+}
+
+impl Profile {
+    /// The kind of a seed.
+    pub(super) fn draw(rng: &mut Rng) -> Self {
+        match rng.below(100) {
+            0..40 => Self::Plain,
+            40..65 => Self::Disks,
+            65..97 => Self::Joins,
+            _ => Self::Bulk,
+        }
+    }
+
+    /// The kind in which a mistake shows; None: any.
+    pub(super) fn for_mutant(mutant: &str) -> Option<Self> {
+        match mutant.split('/').next()? {
+            "BASED-16" => Some(Self::Disks),
+            "LINK-1" => Some(Self::Joins),
+            _ => None,
+        }
+    }
+
+    pub(super) fn nodes(self, rng: &mut Rng) -> u32 {
+        let sizes: &[u32] = match self {
+            Self::Bulk => &[2, 3],
+            Self::Disks => &[1, 2, 3, 3],
+            Self::Plain | Self::Joins => &[2, 3, 3, 3, 4, 5],
+        };
+        rng.pick(sizes).copied().unwrap_or(3)
+    }
+
+    pub(super) fn shape(self, rng: &mut Rng, nodes: u32) -> Shape {
+        let levels = [
+            FeatureSet::LOWEST,
+            FeatureSet::LOWEST,
+            FeatureSet::new(3, 17, 4),
+            FeatureSet::new(3, 19, 0),
+            FeatureSet::new(3, 19, 5),
+            FeatureSet::HIGHEST,
+        ];
+        let level = rng.pick(&levels).copied().unwrap_or(FeatureSet::LOWEST);
+        let above: Vec<FeatureSet> = levels.into_iter().filter(|above| *above >= level).collect();
+        let empty = rng.chance(100);
+        let limit = |rng: &mut Rng| rng.pick(&above).copied().unwrap_or(FeatureSet::HIGHEST);
+        // CIBs made from nothing are of one level only where all have one limit.
+        let limits = match empty || rng.chance(300) {
+            true => (0..nodes).map(|_| FeatureSet::HIGHEST).collect(),
+            false => (0..nodes).map(|_| limit(rng)).collect(),
+        };
+        let newest = rng.pick(&[Version::new(3, 9), Version::new(3, 10)]).copied();
+        let newest_schema = newest.unwrap_or(Version::new(3, 9));
+        let old = rng.chance(300);
+        let tokens = [500, 1000, 1000];
+        let token_ms = rng.pick(&tokens).copied().unwrap_or(1000);
+        Shape {
+            ring: Ring { token_ms, ..Ring::plain() },
+            level,
+            limits,
+            schema: if old { Version::new(3, 0) } else { newest_schema },
+            newest_schema,
+            empty,
+            work: Work {
+                mean_ms: rng.range(60, 500) * u64::from(nodes),
+                bulk: if self == Self::Bulk { 150 } else { 0 },
+            },
+        }
+    }
+
+    /// What happens to such a cluster.
+    pub(super) fn menu(self) -> &'static [Draw] {
+        match self {
+            Self::Plain => PLAIN,
+            Self::Disks => DISKS,
+            Self::Joins => JOINS,
+            Self::Bulk => BULK,
+        }
+    }
+}
+
+const PLAIN: &[Draw] = &[
+    Maker::weather,
+    Maker::local_weather,
+    Maker::one_way,
+    Maker::kill,
+    Maker::freeze,
+    Maker::kill_daemon,
+    Maker::pause,
+    Maker::calendar,
+    Maker::leave,
+    Maker::slow_local,
+    Maker::cut,
+    Maker::raise_level,
+    Maker::burst,
+    Maker::pause_readers,
+];
+
+const DISKS: &[Draw] = &[
+    Maker::disk,
+    Maker::hanging_disk,
+    Maker::kill,
+    Maker::power_loss_while_writing,
+    Maker::power_loss_while_writing,
+    Maker::all_lose_power,
+    Maker::lose_disk,
+    Maker::kill_manager,
+    Maker::leave,
+    Maker::burst,
+];
+
+const JOINS: &[Draw] = &[
+    Maker::long_cut,
+    Maker::cut,
+    Maker::one_way,
+    Maker::long_freeze,
+    Maker::kill_primary_in_a_join,
+    Maker::kill_primary_in_a_join,
+    Maker::raise_apart,
+    Maker::leave,
+    Maker::lose_disk,
+    Maker::kill_daemon,
+    Maker::kill_manager,
+];
+
+const BULK: &[Draw] = &[Maker::cut, Maker::kill_manager, Maker::burst, Maker::weather];

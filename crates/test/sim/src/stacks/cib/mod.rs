@@ -1,0 +1,189 @@
+//! The stack of the CIB manager: on each node the membership daemon, the CIB
+//! manager, and a client that plays the controller's part, writes and reads.
+//!
+//! The controller's part is the least that a cluster needs: the lowest node of
+//! its group says that it is the primary, asks all for the versions of their
+//! CIBs, and has the node with the highest send its CIB to all.
+
+mod client;
+mod ledger;
+pub mod shape;
+mod watched;
+
+use std::cell::RefCell;
+use std::path::Path;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use based::Based;
+use messaging::cluster::Kind;
+use messaging::ipc::{Codec, Users};
+use sansio::edge::Spawn;
+use sansio::observe::Node;
+
+use crate::Machine;
+use crate::stacks::corosync::Corosync;
+use crate::engine::machine::Driven;
+use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack};
+
+use client::Client;
+use ledger::Ledger;
+use shape::Shape;
+use watched::Watched;
+
+/// The CIB manager's name.
+pub const DAEMON: &str = "based";
+
+const DAEMONS: &[DaemonSpec] = &[
+    DaemonSpec {
+        name: crate::stacks::corosync::DAEMON,
+        services: &["cmap", "cfg", "cpg", "quorum", "votequorum"],
+        datagrams: true,
+    },
+    DaemonSpec { name: DAEMON, services: &based::SERVICES, datagrams: false },
+    DaemonSpec { name: crate::stacks::corosync::CLIENT, services: &[], datagrams: false },
+];
+
+/// What a connection's messages may have: with values that go in parts, more.
+const BUFFER: usize = 128 << 10;
+const BUFFER_OF_BULK: usize = 8 << 20;
+
+/// The stack `cib`.
+pub struct CibManager {
+    shape: Shape,
+    ring: Corosync,
+    ledger: Rc<RefCell<Ledger>>,
+}
+
+impl CibManager {
+    /// A cluster of this shape.
+    pub fn new(shape: Shape) -> Self {
+        let ring = Corosync { shape: shape.ring.clone() };
+        Self { shape, ring, ledger: Rc::default() }
+    }
+
+    fn codec(&self) -> Codec {
+        Codec { buffer: if self.shape.work.bulk > 0 { BUFFER_OF_BULK } else { BUFFER } }
+    }
+
+    fn config(&self, boot: &Boot<'_>) -> based::Config {
+        let cluster = messaging::cpg::Config {
+            kind: Some(Kind::CIB),
+            pid: pid(boot),
+            host_name: format!("n{}", boot.node.0),
+            quorum: false,
+            watch: false,
+            admit_gid: None,
+            reaping: true,
+            first_conn: 1,
+        };
+        let mut random = [0; 16];
+        random[..4].copy_from_slice(&boot.node.0.to_le_bytes());
+        random[4..12].copy_from_slice(&boot.epoch.to_le_bytes());
+        based::Config {
+            cluster: Some(cluster),
+            codec: self.codec(),
+            cluster_uid: None,
+            seed: u64::from(boot.node.0) << 32 | boot.epoch,
+            feature_limit: self.shape.limit(boot.node),
+            newest_schema: self.shape.newest_schema,
+            files: based::Files::written(Path::new("/cib"), random),
+        }
+    }
+
+    fn based(&self, boot: &Boot<'_>) -> Based {
+        Based::new(boot.now, self.config(boot), Arc::new(Root))
+    }
+
+    fn client(&self, boot: &Boot<'_>) -> Client {
+        let setup = client::Setup {
+            node: boot.node,
+            epoch: boot.epoch,
+            pid: pid(boot),
+            codec: self.codec(),
+            work: self.shape.work.clone(),
+            level: self.shape.common_limit(),
+        };
+        Client::new(boot.now, setup)
+    }
+}
+
+fn pid(boot: &Boot<'_>) -> u32 {
+    100 + u32::try_from(boot.epoch).unwrap_or(u32::MAX - 100)
+}
+
+/// Every client is root.
+struct Root;
+
+impl Users for Root {
+    fn name(&self, uid: u32) -> Option<String> {
+        (uid == 0).then(|| "root".to_string())
+    }
+}
+
+impl Stack for CibManager {
+    fn name(&self) -> &'static str {
+        "cib"
+    }
+
+    fn daemons(&self) -> &[DaemonSpec] {
+        DAEMONS
+    }
+
+    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+        match slot {
+            0 => self.ring.boot(slot, boot),
+            1 => {
+                let shadow = boot.shadow.then(|| self.based(boot));
+                let inner = Driven::new(self.based(boot), shadow);
+                Box::new(Watched::new(inner, self.ledger.clone(), boot.node, boot.epoch))
+            }
+            _ => {
+                // Its shadow has nobody to tell what it finds.
+                let shadow = boot.shadow.then(|| self.client(boot));
+                let client = self.client(boot).telling(self.ledger.clone());
+                Box::new(Driven::new(client, shadow))
+            }
+        }
+    }
+
+    /// The membership daemon has a campaign of its own.
+    fn coverage(&self, slot: usize) -> Coverage {
+        match slot {
+            0 => Coverage { states: Vec::new(), timers: Vec::new() },
+            1 => Coverage::of::<Based>(),
+            _ => Coverage::of::<Client>(),
+        }
+    }
+
+    fn agent(&self, _: &Spawn) -> Option<AgentCall> {
+        None
+    }
+
+    fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
+        match self.shape.empty {
+            true => Vec::new(),
+            false => vec![(DAEMON, "cib.xml", self.shape.first_file().into_bytes())],
+        }
+    }
+
+    fn disk_lost(&self, node: Node) {
+        self.ledger.borrow_mut().disk_lost(node);
+    }
+
+    fn healed(&self) {
+        self.ledger.borrow_mut().healed();
+    }
+
+    fn obstacle(&self) -> Option<String> {
+        self.ledger.borrow().obstacle()
+    }
+
+    fn tally(&self) -> Vec<(&'static str, u64)> {
+        self.ledger.borrow().tally()
+    }
+
+    fn configuration(&self, node: Node, layout: &Layout, number: u32) -> Result<Vec<u8>, String> {
+        self.ring.configuration(node, layout, number)
+    }
+}

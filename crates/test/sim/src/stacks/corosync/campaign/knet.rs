@@ -1,0 +1,260 @@
+//! Campaigns of the membership daemon over knet.
+//!
+//! Half of the seeds add link faults to those of [`Corosync`]. The others have only faults that knet
+//! must hide, one at a time, and their membership must never change.
+
+use sansio::Rng;
+use sansio::edge::Link;
+use sansio::observe::{Event, Node, Observation};
+use scenario::Picture;
+
+use super::profile::Profile;
+use super::{Corosync, plan_of};
+use crate::campaign::draw::{Draw, MILLI, Maker, SECOND};
+use crate::campaign::{Fault, LinkFault, Of, Plan, Recovery, Runner, Subject};
+use crate::stacks::corosync::knet::KnetShape;
+use crate::stacks::corosync::shape::{Shape, configuration};
+use crate::{Stack, World};
+
+/// By this time a healthy cluster has formed.
+const FORMED_NS: u64 = 3 * SECOND;
+
+pub(in crate::campaign) struct Knet;
+
+impl Subject for Knet {
+    fn name(&self) -> &'static str {
+        "knet"
+    }
+
+    fn plan(&self, seed: u64, wanted: Option<u32>) -> Plan {
+        let mut rng = Rng::new(seed).fork(0x6e7);
+        let (profile, nodes, mut shape) = loop {
+            let profile = Profile::draw(&mut rng, wanted);
+            let nodes = wanted.unwrap_or(profile.nodes);
+            let shape = profile.shape(&mut rng, nodes);
+            if shape.listed && (profile.any_size || nodes == profile.nodes) {
+                break (profile, nodes, shape);
+            }
+        };
+        let knet = draw_links(&mut rng);
+        (shape.multicast, shape.netmtu, shape.knet) = (false, 65_536, Some(knet.clone()));
+        if knet.must_stay_whole {
+            shape.token_ms = shape.token_ms.max(1000);
+            return plan_of(seed, rng, (nodes, shape), |maker| hidden_faults(maker, &knet));
+        }
+        let mut menu = profile.menu(&shape);
+        menu.extend([cut_link as Draw, lose_packets, flap, shrink_mtu, slow_node]);
+        plan_of(seed, rng, (nodes, shape), |maker| maker.make(&menu))
+    }
+
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
+    fn lives_twice(&self, seed: u64) -> bool {
+        seed.is_multiple_of(10)
+    }
+
+    fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
+        Corosync.stack(plan)
+    }
+
+    fn faults(&self) -> &'static [&'static str] {
+        &[
+            "fault: MTU black hole",
+            "fault: cut",
+            "fault: daemon killed",
+            "fault: daemon paused",
+            "fault: datagram doubled",
+            "fault: datagram lost",
+            "fault: datagram out of order",
+            "fault: one-way cut",
+            "fault: queue of a slow port full",
+            "hostile: repeated",
+            "key: changed",
+        ]
+    }
+
+    /// Knet's sockets outlast their interfaces, so nothing checks those.
+    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
+        &[
+            ("corosync", "downcheck"),
+            ("corosync", "heartbeat"),
+            ("corosync", "quorum-device"),
+            ("corosync", "cfg-shutdown"),
+            ("corosync", "stopped"),
+            ("corosync", "rewrite"),
+        ]
+    }
+
+    /// Knet's own mutants need forged packets, which its unit tests make.
+    fn mutants(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+}
+
+impl Recovery for Knet {
+    fn settings(&self, plan: &Plan, settings: &mut scenario::checkers::Settings) {
+        Corosync.settings(plan, settings);
+    }
+
+    fn judge(
+        &self,
+        plan: &Plan,
+        seen: &[Observation],
+        _: &scenario::checkers::Settings,
+    ) -> Option<String> {
+        let Of::Corosync(shape) = &plan.of else { return None };
+        let Shape { knet: Some(KnetShape { must_stay_whole: true, .. }), .. } = **shape else {
+            return None;
+        };
+        let mut views = seen.iter().filter(|seen| matches!(seen.event, Event::View { .. }));
+        let late = views.find(|view| view.at > FORMED_NS)?;
+        Some(format!(
+            "{} has a new membership at {} ms, but no node was lost",
+            late.node,
+            late.at / MILLI
+        ))
+    }
+
+    fn settle_ns(&self, plan: &Plan) -> Option<u64> {
+        Corosync.settle_ns(plan)
+    }
+
+    fn converge_ns(&self, plan: &Plan) -> u64 {
+        Corosync.converge_ns(plan)
+    }
+
+    fn heal(&self, world: &mut World) {
+        Corosync.heal(world);
+    }
+
+    fn obstacle(
+        &self,
+        plan: &Plan,
+        world: &World,
+        picture: &Picture,
+        healed: usize,
+    ) -> Option<String> {
+        Corosync.obstacle(plan, world, picture, healed)
+    }
+
+    fn nudge(&self, world: &mut World) {
+        Corosync.nudge(world);
+    }
+}
+
+fn draw_links(rng: &mut Rng) -> KnetShape {
+    let must_stay_whole = rng.chance(500);
+    let counts: &[u8] = if must_stay_whole { &[2, 2, 2, 3] } else { &[1, 1, 2, 3] };
+    KnetShape {
+        links: rng.pick(counts).copied().unwrap_or(2),
+        mode: rng.pick(&["passive", "passive", "active", "rr"]).copied().unwrap_or("passive"),
+        compression: rng.pick(&[None, None, None, Some("lz4")]).copied().flatten(),
+        is_encrypted: rng.chance(700),
+        mtu: rng.pick(&[1500, 1500, 1500, 9000, 1280]).copied().unwrap_or(1500),
+        must_stay_whole,
+    }
+}
+
+/// Each fault has ended, and its link is up again, before the next begins.
+fn hidden_faults(maker: &mut Maker, knet: &KnetShape) {
+    let mut menu = vec![cut_link as Draw, lose_packets, flap, shrink_mtu, change_key];
+    menu.push(change_unevenly);
+    menu.extend((maker.nodes.len() > 2).then_some(cut_pair as Draw));
+    // A reload adds a link and removes another, so one must be in both configurations.
+    menu.extend((knet.links > 1).then_some(shift_links as Draw));
+    let mut at = FORMED_NS;
+    while at + 9 * SECOND < maker.length + FORMED_NS {
+        let draw = maker.rng.pick(&menu).copied().expect("the menu is not empty");
+        draw(maker, at);
+        let end = maker.faults.iter().map(|timed| timed.at).max().unwrap_or(at);
+        maker.length = maker.length.max(end);
+        at = maker.later(end, 1_500, 3_000);
+    }
+}
+
+/// Link 0 or 1 fails for all nodes, for one node, or in one direction from or to one node.
+fn on_link(maker: &mut Maker, fault: &LinkFault) -> Vec<Fault> {
+    let (node, link) = (maker.node(), Link(maker.rng.chance(300).into()));
+    let kind = maker.rng.below(4);
+    let is_hit = |from: Node, to: Node| match kind {
+        0 => true,
+        1 => from == node || to == node,
+        2 => from == node,
+        _ => to == node,
+    };
+    let pairs = maker.nodes.iter().flat_map(|from| maker.nodes.iter().map(move |to| (*from, *to)));
+    let pairs = pairs.filter(|(from, to)| from != to && is_hit(*from, *to));
+    pairs.map(|(from, to)| Fault::OnLink(from, to, link, fault.clone())).collect()
+}
+
+fn for_a_while(maker: &mut Maker, at: u64, faults: Vec<Fault>) {
+    faults.into_iter().for_each(|fault| maker.add(at, fault));
+    let end = maker.later(at, 200, 5_000);
+    maker.add(end, Fault::HealNetwork);
+}
+
+fn cut_link(maker: &mut Maker, at: u64) {
+    let faults = on_link(maker, &LinkFault::Cut);
+    for_a_while(maker, at, faults);
+}
+
+fn lose_packets(maker: &mut Maker, at: u64) {
+    let loss = maker.rng.pick(&[10, 10, 50, 200]).copied().unwrap_or(10);
+    let faults = on_link(maker, &LinkFault::Loss(loss));
+    for_a_while(maker, at, faults);
+}
+
+fn shrink_mtu(maker: &mut Maker, at: u64) {
+    let mtu = usize::try_from(maker.rng.range(576, 1450)).unwrap_or(576);
+    let faults = on_link(maker, &LinkFault::Mtu(mtu));
+    for_a_while(maker, at, faults);
+}
+
+fn flap(maker: &mut Maker, mut at: u64) {
+    let faults = on_link(maker, &LinkFault::Cut);
+    let most_ms = maker.rng.pick(&[20, 200, 700]).copied().unwrap_or(200);
+    for _ in 0..maker.rng.range(2, 6) {
+        faults.iter().for_each(|fault| maker.add(at, fault.clone()));
+        at = maker.later(at, 1, most_ms);
+        maker.add(at, Fault::HealNetwork);
+        at = maker.later(at, 1, most_ms);
+    }
+}
+
+/// One direction between two nodes fails on all links.
+fn cut_pair(maker: &mut Maker, at: u64) {
+    let (from, to) = (maker.node(), maker.node());
+    for_a_while(maker, at, vec![Fault::OneWay(from, to)]);
+}
+
+fn slow_node(maker: &mut Maker, at: u64) {
+    let node = maker.node();
+    for_a_while(maker, at, vec![Fault::Throttle(node, 100_000)]);
+}
+
+fn change_key(maker: &mut Maker, at: u64) {
+    reload_and_revert(maker, at, configuration::OTHER_KEY);
+}
+
+/// One node has missed a new key or new links, or cannot use its files.
+fn change_unevenly(maker: &mut Maker, at: u64) {
+    let number = maker.rng.pick(&[configuration::OTHER_KEY, configuration::SHIFTED_LINKS]).copied();
+    let own = maker.rng.pick(&[configuration::FIRST, configuration::WRONG]).copied();
+    let odd = maker.node();
+    maker.read_unevenly(at, number.unwrap_or_default(), odd, own.unwrap_or_default());
+    // The phases of a key change time out after 10 s.
+    let end = maker.later(at, 1_000, 15_000);
+    maker.read_again(end, configuration::FIRST);
+}
+
+fn shift_links(maker: &mut Maker, at: u64) {
+    reload_and_revert(maker, at, configuration::SHIFTED_LINKS);
+}
+
+fn reload_and_revert(maker: &mut Maker, at: u64, number: u32) {
+    maker.read_again(at, number);
+    let end = maker.later(at, 1_000, 3_000);
+    maker.read_again(end, configuration::FIRST);
+}

@@ -1,0 +1,268 @@
+//! Campaigns of the membership daemon.
+
+mod knet;
+mod menu;
+mod profile;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use sansio::Rng;
+use sansio::observe::{Event, Node};
+use scenario::Picture;
+
+use super::draw::{MILLI, Maker, SECOND};
+use super::plan::{Of, Plan};
+use super::{Recovery, Runner, Subject, whole_ring};
+use crate::stacks::corosync::Corosync as Stacked;
+use crate::stacks::corosync::shape::{Shape, configuration};
+use crate::{Stack, World};
+
+pub(super) use knet::Knet;
+use profile::Profile;
+
+/// The membership daemon with all its services.
+pub(super) struct Corosync;
+
+impl Subject for Corosync {
+    fn name(&self) -> &'static str {
+        "corosync"
+    }
+
+    fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
+        let mut rng = Rng::new(seed).fork(0xc0c0);
+        let profile = Profile::draw(&mut rng, nodes);
+        plan(seed, rng, profile, nodes)
+    }
+
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
+    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+        let mut rng = Rng::new(seed).fork(0xc0c1);
+        match Profile::for_mutant(mutant, &mut rng) {
+            Some(profile) => plan(seed, rng, profile, None),
+            None => self.plan(seed, None),
+        }
+    }
+
+    fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
+        let shape = match &plan.of {
+            Of::Corosync(shape) => (**shape).clone(),
+            Of::Miniature { .. } | Of::Cib(_) | Of::Fencer(_) | Of::Other(_) => Shape::plain(),
+        };
+        Box::new(Stacked { shape })
+    }
+
+    fn faults(&self) -> &'static [&'static str] {
+        FAULTS
+    }
+
+    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
+        UNREACHABLE
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        totem::MUTANTS.iter().chain(services::votequorum::MUTANTS).copied().collect()
+    }
+}
+
+impl Recovery for Corosync {
+    fn settings(&self, plan: &Plan, settings: &mut scenario::checkers::Settings) {
+        let Of::Corosync(shape) = &plan.of else { return };
+        settings.votes.extend(shape.votes.iter().map(|(node, votes)| (*node, *votes)));
+        let total: u32 = settings.votes.values().sum();
+        // A node that is not listed any more has no vote.
+        let by_number = shape.quorum.is_empty() && !leaves_out(plan);
+        settings.quorum = if by_number { total / 2 + 1 } else { 0 };
+        settings.may_split = may_split(plan, shape);
+        settings.wait_for_all = waits(plan, shape);
+        settings.watched = true;
+        settings.may_restart_lower = settings.votes.keys().copied().collect();
+        // As long as the others wait, with the longer token that a reload may have set.
+        settings.pause_ns = u64::from(shape.token_ms) * MILLI / 5 * 8;
+        if settings.may_split {
+            settings.quorum = 0;
+        }
+    }
+
+    /// Detection, agreement with all and then without, a ring and its
+    /// synchronization; a node alone may look for others in between.
+    fn settle_ns(&self, plan: &Plan) -> Option<u64> {
+        let Of::Corosync(shape) = &plan.of else { return None };
+        Some(3 * u64::from(shape.token_ms + shape.consensus_ms()) * MILLI + SECOND)
+    }
+
+    /// As long as it takes a few times: rings of parts merge with each other, and
+    /// daemons that gave up on their disk start again.
+    fn converge_ns(&self, plan: &Plan) -> u64 {
+        30 * SECOND + 4 * self.settle_ns(plan).unwrap_or(0)
+    }
+
+    fn heal(&self, world: &mut World) {
+        for node in world.nodes() {
+            world.configure(node, configuration::FIRST);
+            world.reload(node);
+        }
+    }
+
+    /// One quorate ring of all, in which everybody is delivered something of
+    /// everybody.
+    fn obstacle(
+        &self,
+        _: &Plan,
+        world: &World,
+        picture: &Picture,
+        healed: usize,
+    ) -> Option<String> {
+        let nodes = world.nodes();
+        if let Some(why) = whole_ring(picture, &nodes) {
+            return Some(why);
+        }
+        let whole = picture.ring(nodes[0]);
+        let mut missing: BTreeSet<(Node, Node)> =
+            nodes.iter().flat_map(|to| nodes.iter().map(move |from| (*to, *from))).collect();
+        for seen in &world.observations()[healed..] {
+            if let Event::Deliver { ring, sender, .. } = &seen.event
+                && Some(*ring) == whole
+            {
+                missing.remove(&(seen.node, *sender));
+            }
+        }
+        let (to, from) = missing.first()?;
+        Some(format!("{to} is delivered nothing of {from}"))
+    }
+
+    fn nudge(&self, world: &mut World) {
+        for node in world.nodes() {
+            world.order(node, crate::stacks::corosync::CLIENT, "speak").expect("the client is a daemon");
+        }
+    }
+}
+
+/// Whether an option of the table in docs/spec/quorum.md lets two partitions act.
+fn may_split(plan: &Plan, shape: &Shape) -> bool {
+    let waits = shape.has("wait_for_all: 1");
+    let ordered = |timed: &super::Timed| match &timed.fault {
+        super::Fault::Order(_, order) => order.starts_with("expected"),
+        _ => false,
+    };
+    shape.has("two_node: 1")
+        || !waits && (shape.has("last_man_standing: 1") || shape.has("allow_downscale: 1"))
+        || plan.faults.iter().any(ordered)
+}
+
+/// Whether nobody acts before all were there; where the number that is expected
+/// can become smaller, all are fewer.
+fn waits(plan: &Plan, shape: &Shape) -> bool {
+    let shrinks = shape.has("last_man_standing: 1") || shape.has("allow_downscale: 1");
+    let waits = shape.has("wait_for_all: 1") || shape.has("two_node: 1");
+    let one_way = shrinks || leaves_out(plan);
+    let listed_all = shape.listed;
+    waits && !one_way && listed_all && !may_be_ordered(plan)
+}
+
+/// Whether some configuration lists one node less.
+fn leaves_out(plan: &Plan) -> bool {
+    let is_shorter = |timed: &super::Timed| {
+        matches!(timed.fault, super::Fault::Configure(_, configuration::WITHOUT_LAST))
+    };
+    plan.faults.iter().any(is_shorter)
+}
+
+fn may_be_ordered(plan: &Plan) -> bool {
+    plan.faults.iter().any(|timed| match &timed.fault {
+        super::Fault::Order(_, order) => order.starts_with("expected"),
+        _ => false,
+    })
+}
+
+fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
+    let nodes = nodes.filter(|_| profile.any_size).unwrap_or(profile.nodes);
+    let shape = profile.shape(&mut rng, nodes);
+    let menu = profile.menu(&shape);
+    plan_of(seed, rng, (nodes, shape), |maker| maker.make(&menu))
+}
+
+fn plan_of(
+    seed: u64,
+    mut rng: Rng,
+    (nodes, shape): (u32, Shape),
+    draw: impl FnOnce(&mut Maker),
+) -> Plan {
+    let length = rng.range(10, 30) * SECOND;
+    let mut maker = Maker {
+        nodes: (1..=nodes).map(Node).collect(),
+        daemons: vec![crate::stacks::corosync::DAEMON, crate::stacks::corosync::CLIENT],
+        rng,
+        faults: Vec::new(),
+        length,
+    };
+    draw(&mut maker);
+    let Maker { mut rng, mut faults, length, .. } = maker;
+    if !shape.listed {
+        // What nobody has seen yet nobody can count with.
+        faults.retain(|timed| timed.at > 3 * SECOND);
+    }
+    faults.sort_by_key(|timed| timed.at);
+    let bounds = [16, 128, 512, 512];
+    Plan {
+        seed,
+        nodes,
+        of: Of::Corosync(Box::new(shape)),
+        local_bound: rng.pick(&bounds).copied().unwrap_or(128),
+        shadow: rng.chance(100),
+        faults,
+        heal_at: length + SECOND,
+    }
+}
+
+const FAULTS: &[&str] = &[
+    "fault: calendar jumps",
+    "fault: connection refused",
+    "fault: cut",
+    "fault: daemon killed",
+    "fault: daemon paused",
+    "fault: datagram doubled",
+    "fault: datagram lost",
+    "fault: datagram out of order",
+    "fault: disk full",
+    "fault: disk write failed",
+    "fault: node frozen",
+    "fault: node killed",
+    "fault: node leaves in good order",
+    "fault: one-way cut",
+    "fault: reload",
+    "fault: slow local messages",
+    "fault: socket buffer full",
+    "fault: unsynced write lost",
+    "disk: unanswered write kept",
+    "hostile: a count that wraps",
+    "hostile: cut short",
+    "hostile: enlarged",
+    "hostile: of the other byte order",
+    "hostile: repeated",
+    "input: paused",
+    "ipc: blocked",
+    "ipc: dropped, its queue was full",
+    "ipc: held back",
+    "ipc: writable again",
+    "order: expected votes",
+    "order: reload",
+    "order: shutdown",
+];
+
+/// The heartbeat is off, no client is a quorum device, nobody but the client that
+/// asks for a shutdown could object to it, a ring that has stopped is gone with
+/// its process, only with a file of 1.x votes are written again, and no member takes long to read
+/// its files.
+const UNREACHABLE: &[(&str, &str)] = &[
+    ("corosync", "heartbeat"),
+    ("corosync", "quorum-device"),
+    ("corosync", "cfg-shutdown"),
+    ("corosync", "stopped"),
+    ("corosync", "rewrite"),
+    ("corosync", "reload-vote"),
+];

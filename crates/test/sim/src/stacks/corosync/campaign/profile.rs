@@ -1,0 +1,253 @@
+//! Kinds of clusters: which options they have, and what happens to them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sansio::Rng;
+use sansio::observe::Node;
+
+use crate::campaign::draw::{Draw, Maker};
+use crate::stacks::corosync::shape::{Shape, Work};
+
+/// A kind of cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Profile {
+    kind: Kind,
+    pub(super) nodes: u32,
+    /// Whether it can have any number of nodes.
+    pub(super) any_size: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    /// No options.
+    Plain,
+    /// No options, and a ring under load: long messages, a bad network.
+    Busy,
+    /// Ring ids are what is at stake: disks and starts.
+    Disks,
+    /// Nodes with more votes, or none.
+    Weighted,
+    WaitForAll,
+    TwoNode,
+    /// two_node where no nodelist contradicts it, and there are three.
+    TwoNodeOfThree,
+    TieBreaker,
+    LastMan {
+        waits: bool,
+    },
+    Downscale {
+        waits: bool,
+    },
+    /// No nodelist: what was seen is on disk.
+    Tracking,
+    /// An administrator who lowers what is expected.
+    Expected,
+}
+
+impl Profile {
+    /// The kind of a seed.
+    pub(super) fn draw(rng: &mut Rng, nodes: Option<u32>) -> Self {
+        let kinds = [
+            (200, Kind::Plain),
+            (180, Kind::Busy),
+            (100, Kind::Disks),
+            (70, Kind::Weighted),
+            (80, Kind::WaitForAll),
+            (60, Kind::TwoNode),
+            (30, Kind::TwoNodeOfThree),
+            (80, Kind::TieBreaker),
+            (40, Kind::LastMan { waits: false }),
+            (50, Kind::LastMan { waits: true }),
+            (25, Kind::Downscale { waits: false }),
+            (35, Kind::Downscale { waits: true }),
+            (40, Kind::Tracking),
+        ];
+        let mut share = rng.below(1000);
+        for (weight, kind) in kinds {
+            if share < weight {
+                return Self::of(kind, rng, nodes);
+            }
+            share -= weight;
+        }
+        Self::of(Kind::Expected, rng, nodes)
+    }
+
+    /// The kind in which a mistake shows; None: any.
+    pub(super) fn for_mutant(mutant: &str, rng: &mut Rng) -> Option<Self> {
+        let kind = match mutant.split('/').next()? {
+            "TOTEM-3" => Kind::Disks,
+            "TOTEM-4" | "TOTEM-5" | "TOTEM-6" | "TOTEM-7" | "TOTEM-8" => Kind::Busy,
+            "VQ-2" => Kind::WaitForAll,
+            "VQ-3" if mutant.ends_with("weaken") => Kind::TwoNodeOfThree,
+            "VQ-4" | "VQ-15" => Kind::TieBreaker,
+            "VQ-5" => Kind::LastMan { waits: true },
+            "VQ-6" => Kind::Tracking,
+            _ => Kind::Plain,
+        };
+        let profile = Self::of(kind, rng, None);
+        // Only where two of five can be half of the votes.
+        let odd = mutant == "VQ-4/weaken";
+        Some(if odd { Self { nodes: 5, ..profile } } else { profile })
+    }
+
+    fn of(kind: Kind, rng: &mut Rng, wanted: Option<u32>) -> Self {
+        let sizes: &[u32] = match kind {
+            Kind::Plain => &[2, 3, 3, 3, 4, 5, 5, 6, 7, 9, 16],
+            Kind::Busy => &[2, 3, 3, 3, 4, 5, 5, 6, 8],
+            Kind::Disks | Kind::WaitForAll => &[2, 3, 3, 4, 5],
+            Kind::Weighted => &[3, 4, 5],
+            Kind::TwoNode => &[2],
+            Kind::TwoNodeOfThree => &[3],
+            Kind::TieBreaker => &[2, 3, 4, 4, 4, 5, 5, 6],
+            Kind::LastMan { .. } | Kind::Downscale { .. } | Kind::Expected => &[4, 5, 5, 6],
+            Kind::Tracking => &[4, 5, 6],
+        };
+        let nodes = rng.pick(sizes).copied().unwrap_or(3);
+        let any_size = matches!(kind, Kind::Plain | Kind::Busy);
+        let nodes = if any_size && wanted.is_none() && rng.chance(12) { 32 } else { nodes };
+        Self { kind, nodes, any_size }
+    }
+
+    /// The configuration of such a cluster.
+    pub(super) fn shape(self, rng: &mut Rng, nodes: u32) -> Shape {
+        let unlisted = matches!(self.kind, Kind::Tracking | Kind::TwoNodeOfThree);
+        let large = nodes > 8;
+        let tokens = if large { [800, 1000, 1000] } else { [300, 500, 1000] };
+        let unchanged = if large { [3, 3, 4] } else { [3, 5, 30] };
+        Shape {
+            multicast: unlisted || rng.chance(250),
+            knet: None,
+            listed: !unlisted,
+            token_ms: rng.pick(&tokens).copied().unwrap_or(500),
+            unchanged: rng.pick(&unchanged).copied().unwrap_or(4),
+            send_join_ms: rng.pick(&[0, 0, 40]).copied().unwrap_or(0),
+            netmtu: rng.pick(&[1500, 1500, 1500, 9000, 600]).copied().unwrap_or(1500),
+            fast_failover: BTreeSet::new(),
+            votes: self.votes(rng, nodes),
+            quorum: self.options(rng, nodes),
+            work: self.work(rng, nodes),
+            ..Shape::plain()
+        }
+    }
+
+    fn votes(self, rng: &mut Rng, nodes: u32) -> BTreeMap<Node, u32> {
+        if self.kind != Kind::Weighted {
+            return BTreeMap::new();
+        }
+        let mut votes: BTreeMap<Node, u32> = BTreeMap::new();
+        for node in 1..=nodes {
+            if rng.chance(500) {
+                votes.insert(Node(node), u32::try_from(rng.range(0, 3)).unwrap_or(1));
+            }
+        }
+        // Somebody must have a vote.
+        votes.remove(&Node(1));
+        votes
+    }
+
+    fn options(self, rng: &mut Rng, nodes: u32) -> Vec<String> {
+        let waits = "wait_for_all: 1";
+        let lines: Vec<&str> = match self.kind {
+            Kind::Plain | Kind::Busy | Kind::Disks | Kind::Weighted | Kind::Expected => vec![],
+            Kind::WaitForAll => vec![waits],
+            Kind::TwoNode => vec!["two_node: 1"],
+            Kind::TwoNodeOfThree => vec!["two_node: 1", "expected_votes: 2"],
+            Kind::TieBreaker => {
+                let breaker =
+                    ["lowest", "highest", "2 1"].map(|node| rng.chance(400).then_some(node));
+                let breaker = breaker.into_iter().flatten().next().unwrap_or("lowest");
+                let node = format!("auto_tie_breaker_node: {breaker}");
+                let mut lines = vec!["auto_tie_breaker: 1".to_owned(), node];
+                if nodes % 2 == 1 || rng.chance(300) {
+                    lines.push(waits.into());
+                }
+                return lines;
+            }
+            Kind::LastMan { waits: is_on } => {
+                let mut lines = vec!["last_man_standing: 1", "last_man_standing_window: 1500"];
+                lines.extend(is_on.then_some(waits));
+                lines
+            }
+            Kind::Downscale { waits: is_on } => {
+                let mut lines = vec!["allow_downscale: 1", "expected_votes: 2"];
+                lines.extend(is_on.then_some(waits));
+                lines
+            }
+            Kind::Tracking => vec!["expected_votes: 2", "expected_votes_tracking: 1"],
+        };
+        lines.into_iter().map(str::to_owned).collect()
+    }
+
+    fn work(self, rng: &mut Rng, nodes: u32) -> Work {
+        let busy = self.kind == Kind::Busy;
+        let nodes = u64::from(nodes);
+        let per_node = if busy { rng.range(15, 120) } else { rng.range(60, 500) };
+        let small = nodes <= 5;
+        let share = |rng: &mut Rng, most: u64| u32::try_from(rng.below(most)).unwrap_or(0);
+        Work {
+            mean_ms: per_node * nodes,
+            bulk: if busy { share(rng, 250) } else { 5 },
+            parts: if small && rng.chance(if busy { 400 } else { 60 }) {
+                share(rng, 60)
+            } else {
+                0
+            },
+            leaves: if rng.chance(300) { share(rng, 150) } else { 0 },
+        }
+    }
+
+    /// What happens to such a cluster.
+    pub(super) fn menu(self, shape: &Shape) -> Vec<Draw> {
+        let mut menu = self.own_menu();
+        if !shape.listed {
+            return menu;
+        }
+        menu.extend([
+            Maker::one_way as Draw,
+            Maker::kill,
+            Maker::freeze,
+            Maker::kill_daemon,
+            Maker::pause,
+            Maker::calendar,
+            Maker::leave,
+            Maker::hostile,
+            Maker::weather,
+            Maker::local_weather,
+        ]);
+        menu
+    }
+
+    fn own_menu(self) -> Vec<Draw> {
+        match self.kind {
+            Kind::Plain => vec![
+                Maker::cut,
+                Maker::long_cut,
+                Maker::long_freeze,
+                Maker::disk,
+                Maker::slow_local,
+                Maker::all_apart,
+                Maker::reconfigure,
+                Maker::reconfigure_unevenly,
+                Maker::shut_down,
+            ],
+            Kind::Busy => vec![Maker::weather, Maker::weather, Maker::cut, Maker::slow_local],
+            Kind::Disks => vec![
+                Maker::disk,
+                Maker::hanging_disk,
+                Maker::start_on_failing_disk,
+                Maker::crash_while_writing,
+                Maker::killed_at_its_start,
+                Maker::killed_at_its_start,
+            ],
+            Kind::Weighted => vec![Maker::cut, Maker::long_cut, Maker::leave_and_start],
+            Kind::WaitForAll => vec![Maker::start_apart, Maker::long_cut, Maker::start_apart],
+            Kind::TwoNode => vec![Maker::cut, Maker::start_apart],
+            Kind::TwoNodeOfThree => vec![Maker::kill_daemon, Maker::leave],
+            Kind::TieBreaker => vec![Maker::long_cut, Maker::start_apart, Maker::long_cut],
+            Kind::LastMan { .. } => vec![Maker::shrink_and_start, Maker::long_cut],
+            Kind::Downscale { .. } => vec![Maker::leave_and_start, Maker::long_cut],
+            Kind::Tracking => vec![Maker::start_apart],
+            Kind::Expected => vec![Maker::expected_votes, Maker::long_cut],
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! The stack of the membership daemon: the whole of corosync as one core, and a
+//! client that uses all its services.
+
+mod client;
+pub mod ideal;
+pub mod knet;
+mod refusal;
+pub mod shape;
+
+use membership::{Membership, Setup};
+use sansio::edge::Spawn;
+use sansio::observe::Node;
+
+use crate::Machine;
+use crate::engine::machine::Driven;
+use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack};
+
+use client::Client;
+use ideal::IdealDaemon;
+use refusal::Refusal;
+use shape::Shape;
+
+/// The stack `corosync`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Corosync {
+    /// What the cluster is like.
+    pub shape: Shape,
+}
+
+/// The cfg request of `corosync-cfgtool -R`.
+pub(crate) const CFG_RELOAD: i32 = 7;
+
+/// The daemon's name.
+pub const DAEMON: &str = "corosync";
+/// The client's.
+pub const CLIENT: &str = "client";
+
+const DAEMONS: &[DaemonSpec] = &[
+    DaemonSpec {
+        name: DAEMON,
+        services: &["cmap", "cfg", "cpg", "quorum", "votequorum"],
+        datagrams: true,
+    },
+    DaemonSpec { name: CLIENT, services: &[], datagrams: false },
+];
+
+impl Stack for Corosync {
+    fn name(&self) -> &'static str {
+        "corosync"
+    }
+
+    fn daemons(&self) -> &[DaemonSpec] {
+        DAEMONS
+    }
+
+    fn knet_mtu(&self) -> Option<usize> {
+        self.shape.knet.as_ref().map(|knet| knet.mtu)
+    }
+
+    fn key(&self, configuration: u32) -> Option<u32> {
+        self.shape.knet.as_ref()?.key(configuration)
+    }
+
+    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+        match slot {
+            0 => self.daemon(boot),
+            _ => {
+                let work = self.shape.work.clone();
+                let setup = client::Setup { node: boot.node, epoch: boot.epoch, work };
+                let make = || Client::new(boot.now, setup.clone());
+                Box::new(Driven::new(make(), boot.shadow.then(make)))
+            }
+        }
+    }
+
+    fn coverage(&self, slot: usize) -> Coverage {
+        match slot {
+            0 => Coverage::of::<Membership>(),
+            _ => Coverage::of::<Client>(),
+        }
+    }
+
+    fn agent(&self, _: &Spawn) -> Option<AgentCall> {
+        None
+    }
+
+    fn configuration(&self, node: Node, layout: &Layout, number: u32) -> Result<Vec<u8>, String> {
+        let reading = self.shape.reading(node, layout, number);
+        // As the process does, which judges before it hands anything on.
+        reading.config().map_err(|refused| refused.to_string())?;
+        Ok(reading.encode())
+    }
+}
+
+impl Corosync {
+    fn daemon(&self, boot: &Boot<'_>) -> Box<dyn Machine> {
+        let setup = Setup {
+            reading: self.shape.reading(boot.node, boot.layout, boot.configuration),
+            stored_ring_id: (boot.read)(&membership::ring_id_file(boot.node)),
+            stored_votes: (boot.read)(membership::VOTES_FILE),
+            has_run_no_resource_manager: boot.is_runtime_empty,
+            votes_on_reload: true,
+            cluster_uid: None,
+            datagram_overhead: 0,
+            seed: u64::from(boot.node.0) << 32 | boot.epoch,
+        };
+        if self.shape.ideal {
+            return match IdealDaemon::new(boot.now, setup) {
+                Ok(daemon) => Box::new(daemon),
+                Err(why) => Box::new(Refusal::new(why)),
+            };
+        }
+        match Membership::new(boot.now, setup.clone()) {
+            Ok(core) => {
+                let shadow = boot.shadow.then(|| core.clone());
+                Box::new(Driven::new(core, shadow))
+            }
+            Err(why) => Box::new(Refusal::new(why)),
+        }
+    }
+}

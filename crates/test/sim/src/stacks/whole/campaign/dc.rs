@@ -1,0 +1,118 @@
+//! At most one decides in each partition.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sansio::observe::{Event, Node, Observation, RingId};
+use scenario::checkers::{Interval, Settings};
+
+use super::menu::SECOND;
+use crate::stacks::whole::deciding;
+
+/// Two that decide must find out in this time: a message, an election, and a process
+/// that stood still.
+const FOUND_OUT_NS: u64 = 45 * SECOND;
+
+/// Who has decided beside whom, and since when.
+#[derive(Default)]
+struct Watch {
+    rings: BTreeMap<Node, RingId>,
+    deciding: BTreeSet<Node>,
+    since: BTreeMap<(Node, Node), u64>,
+}
+
+/// Two that decided in one partition for longer than it takes to find out, not counting
+/// the time in which one of them could not act.
+pub(super) fn two_decide(seen: &[Observation], settings: &Settings) -> Option<String> {
+    let mut watch = Watch::default();
+    let judge = |(one, other): (Node, Node), from: u64, to: u64| {
+        let idle = |node| unable_ns(&settings.unable, node, from, to);
+        let together = (to - from).saturating_sub(idle(one) + idle(other));
+        let text = format!("{one} and {other} decide since {} s", from / SECOND);
+        (together >= FOUND_OUT_NS).then_some(text)
+    };
+    for observation in seen {
+        if watch.apply(observation) {
+            let ended = watch.pairs(observation.at);
+            if let Some(text) =
+                ended.into_iter().find_map(|(pair, since)| judge(pair, since, observation.at))
+            {
+                return Some(text);
+            }
+        }
+    }
+    let end = seen.last()?.at;
+    watch.since.into_iter().find_map(|(pair, since)| judge(pair, since, end))
+}
+
+fn unable_ns(unable: &[Interval], node: Node, from: u64, to: u64) -> u64 {
+    let mine = unable.iter().filter(|interval| interval.node == node);
+    mine.map(|interval| interval.to.min(to).saturating_sub(interval.from.max(from))).sum()
+}
+
+impl Watch {
+    /// Takes the next observation; false if it is about something else.
+    fn apply(&mut self, seen: &Observation) -> bool {
+        let node = seen.node;
+        match &seen.event {
+            Event::View { ring, .. } => {
+                self.rings.insert(node, *ring);
+            }
+            Event::RingUp | Event::Left => {
+                self.rings.remove(&node);
+            }
+            Event::Power { target, on: false, .. } => {
+                self.rings.remove(target);
+                self.deciding.remove(target);
+            }
+            Event::Mark { text } if text == deciding::DECIDES => {
+                self.deciding.insert(node);
+            }
+            Event::Mark { text } if text == deciding::FOLLOWS => {
+                self.deciding.remove(&node);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// Who decides beside whom from now on; gives those who did and do not any more.
+    fn pairs(&mut self, at: u64) -> BTreeMap<(Node, Node), u64> {
+        let mut before = std::mem::take(&mut self.since);
+        for one in &self.deciding {
+            for other in self.deciding.range(*one..).skip(1) {
+                let ring = self.rings.get(one);
+                if ring.is_some() && ring == self.rings.get(other) {
+                    let pair = (*one, *other);
+                    self.since.insert(pair, before.remove(&pair).unwrap_or(at));
+                }
+            }
+        }
+        before
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Both in one ring; n1 decides all the time, n2 from 10 s on until `end`.
+    fn verdict(end: u64, unable: Vec<Interval>) -> Option<String> {
+        let text = format!(
+            "1 n1 view 1.1 1,2\n1 n2 view 1.1 1,2\n2 n1 mark decides\n{} n2 mark decides\n\
+             {} n2 mark follows\n{} n1 mark later\n",
+            10 * SECOND,
+            end * SECOND,
+            200 * SECOND
+        );
+        let seen: Vec<Observation> = text.lines().map(|line| line.parse().unwrap()).collect();
+        two_decide(&seen, &Settings { unable, ..Settings::majority(2) })
+    }
+
+    #[test]
+    fn two_may_decide_until_they_find_out() {
+        assert_eq!(verdict(54, Vec::new()), None);
+        assert_eq!(verdict(56, Vec::new()).as_deref(), Some("n1 and n2 decide since 10 s"));
+        let frozen = Interval { node: Node(1), from: 12 * SECOND, to: 20 * SECOND };
+        assert_eq!(verdict(56, vec![frozen]), None);
+    }
+}

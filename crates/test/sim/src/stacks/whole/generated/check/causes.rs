@@ -1,0 +1,105 @@
+//! Checks that the cluster fences, stops and exits only for a cause.
+
+use pcmk_types::options::cluster::PLACEMENT_STRATEGY;
+use sansio::observe::Node;
+
+use super::{Checker, Violation};
+use crate::stacks::whole::generated::config::{Member, Role, Verb};
+use crate::stacks::whole::generated::service::Call;
+use crate::stacks::whole::generated::truth::Truth;
+use crate::stacks::whole::remotes::is_remote;
+
+/// A client on `origin` has requested the fencing of `target`. A remote node has a `host`.
+pub(in crate::stacks::whole::generated) fn fencing_cause(
+    truth: &Truth,
+    origin: Node,
+    target: Node,
+    host: Option<Node>,
+) -> Option<Violation> {
+    let node = &truth.nodes[&target];
+    let is_unreachable = match is_remote(target) {
+        true => !node.is_up(),
+        // A node that has stopped cleanly is unknown again after the others have restarted, or
+        // after the administrator has restored an older status.
+        false => {
+            (!truth.nodes[&origin].ring.contains(&target)
+                || truth.episode.departures.contains(&(origin, target))
+                || node.controller_state.is_empty())
+                && (truth.nodes[&origin].is_suspect
+                    || truth.episode.affects_all
+                    || truth.episode.has_replaced_cib)
+        }
+    };
+    // A remote node shares the fate of its host if no other node may take the connection.
+    let is_concerned = |node| node == target || host == Some(node);
+    let has_failed_stop =
+        truth.failures.iter().any(|it| is_concerned(it.node) && it.verb == Verb::Stop);
+    let text = format!("{origin} requests the fencing of {target}, which has had no fault");
+    (!node.is_suspect && !is_unreachable && !has_failed_stop)
+        .then(|| Violation::new(Checker::NeedlessFencing, text))
+}
+
+pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
+    truth.instances.get(&call.id).filter(|it| it.serves(call.verb.role()))?;
+    let (episode, node) = (&truth.episode, &truth.nodes[&call.id.node]);
+    let related = member.related();
+    let is_affected = |it: &Member<'_>| {
+        episode.affected.contains(it.id())
+            || truth.doubled.contains(it.id())
+            || truth.failures_of(it.id()).next().is_some()
+    };
+    // Without stickiness, or with preferences, any change may make another node the best one.
+    let is_pinned = related.iter().all(|it| it.resource.id == member.resource.id)
+        && related.iter().all(|it| it.score("resource-stickiness").is_some_and(|it| it > 0))
+        && member.locations().next().is_none()
+        && !member.resource.is_clone
+        && !is_remote(call.id.node)
+        && !member.config.properties.contains_key("node-health-strategy")
+        && member.config.property(&PLACEMENT_STRATEGY) == "default";
+    let has_anything_changed = episode.has_node_change
+        || !episode.affected.is_empty()
+        || !truth.failures.is_empty()
+        || truth.nodes.values().any(|node| node.is_suspect);
+    let has_cause = episode.affects_all
+        || node.is_suspect
+        || !node.is_up()
+        || related.iter().any(is_affected)
+        || truth.failures.iter().any(|it| it.node == call.id.node && it.verb == Verb::Stop)
+        || member.resource.is_container() && episode.has_node_change
+        // A new node changes the device's host list, so every node is unfenced again. One resource
+        // that requires unfencing makes that the default for all.
+        || episode.has_node_change
+            && episode.configs.len() > 1
+            && member.config.members().any(|it| it.has_meta("requires", "unfencing"))
+            && member.meta("requires").is_none_or(|it| it == "unfencing")
+        || (!is_pinned || member.resource.is_container()) && has_anything_changed;
+    (!has_cause).then(|| "the service is healthy, and nothing that concerns it has changed".into())
+}
+
+/// A controller that exits without a fault must have stopped its node's resources.
+pub(in crate::stacks::whole::generated) fn controller_exit(
+    truth: &Truth,
+    node: Node,
+    status: Option<u8>,
+) -> Vec<Violation> {
+    let is_clean = matches!(status, Some(0 | 100)) && !truth.nodes[&node].is_suspect;
+    let left = truth
+        .instances
+        .iter()
+        .filter(|(id, it)| is_clean && id.node == node && it.serves(Role::Started));
+    left.map(|(_, it)| {
+        let text = format!("Pacemaker has exited on {node}, but {} still runs", it.rsc);
+        Violation::of(Checker::Shutdown, &it.rsc, text)
+    })
+    .collect()
+}
+
+/// A daemon has exited with the status that keeps Pacemaker down.
+pub(in crate::stacks::whole::generated) fn fatal_exit(
+    truth: &Truth,
+    node: Node,
+    daemon: &str,
+) -> Option<Violation> {
+    let text = format!("{daemon} exits with status 100, so {node} stays down");
+    truth.nodes[&node].is_up().then(|| Violation::new(Checker::Membership, text))
+}

@@ -1,0 +1,90 @@
+//! Checks that a settled cluster runs nothing that the configuration forbids.
+
+use pcmk_types::options::cluster::{NO_QUORUM_POLICY, STOP_ALL_RESOURCES, SYMMETRIC_CLUSTER};
+use pcmk_types::score::INFINITY;
+use sansio::observe::Node;
+
+use super::{Checker, Partition, Violation};
+use crate::stacks::whole::generated::config::{Member, Role};
+
+pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Vec<Violation> {
+    let id = member.id();
+    let mut found = Vec::new();
+    for (node, instance) in partition.truth.instances_of(id) {
+        if !partition.online.contains(&node) || !instance.serves(Role::Started) {
+            continue;
+        }
+        let role = instance.role;
+        let forbids = |policy| {
+            policy == "stop" || policy == "fence" || policy == "demote" && role == Role::Promoted
+        };
+        let lacks_ticket = !partition.status.has_ticket() && member.ticket().is_some_and(forbids);
+        let lacks_quorum =
+            !partition.is_quorate && forbids(member.config.property(&NO_QUORUM_POLICY));
+        let is_stale = instance.tuning != member.primitive.tuning;
+        for (checker, reason) in [
+            (Checker::Ban, ban(member, node, role).map(str::to_owned)),
+            (Checker::Ban, is_stale.then(|| "with an outdated parameter".into())),
+            (Checker::Colocation, colocation(partition, member, node)),
+            (Checker::Ticket, lacks_ticket.then(|| "without its ticket".into())),
+            (Checker::QuorumLoss, lacks_quorum.then(|| "without quorum".into())),
+        ] {
+            found.extend(
+                reason.map(|it| {
+                    Violation::of(checker, id, format!("{id} is {role:?} on {node} {it}"))
+                }),
+            );
+        }
+    }
+    found
+}
+
+/// Why the configuration forbids this role on this node.
+pub(super) fn ban(member: Member<'_>, node: Node, role: Role) -> Option<&'static str> {
+    let config = member.config;
+    let here = || member.locations().filter(|it| it.node == node);
+    let highest = match member.meta("target-role") {
+        Some("Stopped") => Role::Stopped,
+        Some("Unpromoted") => Role::Started,
+        _ => Role::Promoted,
+    };
+    let is_allowed = config.is_on(&SYMMETRIC_CLUSTER)
+        || here().next().is_some()
+        || config.properties.contains_key("node-health-strategy")
+        || member.related().len() > member.resource.members.len();
+    let reasons = [
+        (here().any(|it| it.score == -INFINITY && it.role <= role), "despite a ban"),
+        (!is_allowed, "although the cluster is opt-in"),
+        (config.node_attribute(node, "standby").is_some(), "although the node is in standby"),
+        (role > highest, "despite its target-role"),
+        (config.is_on(&STOP_ALL_RESOURCES), "despite stop-all-resources"),
+    ];
+    reasons.into_iter().find(|(holds, _)| *holds).map(|(_, reason)| reason)
+}
+
+fn colocation(partition: &Partition<'_>, member: Member<'_>, node: Node) -> Option<String> {
+    let colocations = member.config.colocations();
+    colocations.iter().filter(|it| member.is_in(&it.rsc)).find_map(|it| {
+        let primary = member.config.members_of(&it.with).next()?;
+        let is_here = partition.truth.serving(primary.id(), it.with_role).contains(&node);
+        let word = if is_here { "with" } else { "without" };
+        (is_here != (it.score > 0)).then(|| format!("{word} {}:{:?}", primary.id(), it.with_role))
+    })
+}
+
+/// Services that no resource describes any more.
+pub(super) fn orphans(partition: &Partition<'_>) -> Vec<Violation> {
+    let orphans = partition.truth.instances.iter().filter(|(id, it)| {
+        let member = partition.config.member(&it.rsc);
+        partition.online.contains(&id.node)
+            && it.serves(Role::Started)
+            && member.is_none_or(|member| member.primitive.service != id.service)
+    });
+    orphans
+        .map(|(id, it)| {
+            let text =
+                format!("the service {} runs on {} but is not configured", id.service, id.node);
+            Violation::of(Checker::Orphan, &it.rsc, text)
+        })
+        .collect()
+}

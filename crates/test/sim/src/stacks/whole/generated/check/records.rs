@@ -1,0 +1,62 @@
+//! Compares an idle DC's status with the services, and checks their monitors and notifications.
+
+use sansio::observe::Node;
+
+use super::{Checker, Partition, Violation};
+use crate::stacks::whole::generated::config::{Member, Role};
+use crate::stacks::whole::generated::service::Instance;
+
+pub(super) fn check(
+    partition: &Partition<'_>,
+    member: Member<'_>,
+    quiet_since: u64,
+) -> Vec<Violation> {
+    let (truth, id) = (partition.truth, member.id());
+    let mut found = Vec::new();
+    for node in partition.online.iter().copied() {
+        let here: Vec<&Instance> =
+            truth.instances_of(id).filter(|(at, _)| *at == node).map(|(_, it)| it).collect();
+        let mut report = |checker, text: Option<String>| {
+            let violation =
+                text.map(|text| Violation::of(checker, id, format!("{id} on {node} {text}")));
+            found.extend(violation.map(|it| Violation { node: Some(node), ..it }));
+        };
+        report(Checker::Status, wrong_role(partition, member, node, &here));
+        let pending = partition.status.pending_action(node, id);
+        report(Checker::Status, pending.map(|it| format!("is shown with a pending {it}")));
+        for instance in here.iter().filter(|it| it.serves(Role::Started)) {
+            let has_run = |s: u64| {
+                instance.monitored_at.get(&(s * 1000)).is_some_and(|at| *at >= quiet_since)
+            };
+            let idle = member.monitors(instance.role).find(|op| !has_run(op.interval_s));
+            report(
+                Checker::Monitor,
+                idle.map(|op| format!("lacks its {} s monitor", op.interval_s)),
+            );
+            let is_owed = member.is_clone_with("notify") && !truth.nodes[&node].is_suspect;
+            let owed = instance.owed.first().filter(|_| is_owed);
+            report(Checker::Notification, owed.map(|it| format!("is owed a post-{}", it.name())));
+        }
+    }
+    found
+}
+
+fn wrong_role(
+    partition: &Partition<'_>,
+    member: Member<'_>,
+    node: Node,
+    here: &[&Instance],
+) -> Option<String> {
+    let shown = partition.status.role(node, member.id())?;
+    let working = here.iter().filter(|it| it.serves(Role::Started)).map(|it| it.role).max();
+    let real = working.unwrap_or(Role::Stopped);
+    // The entry of `migrate_to` on the source stands for an arriving instance.
+    (shown != real && !here.iter().any(|it| it.is_arriving)).then(|| {
+        let real = if working.is_none() && !here.is_empty() {
+            "Failed".into()
+        } else {
+            format!("{real:?}")
+        };
+        format!("is {real} but shown as {shown:?}")
+    })
+}

@@ -1,0 +1,97 @@
+//! Decides when the cluster has settled, and reports what is still wrong when its time is up.
+
+use super::{Driver, Timer, Work};
+use crate::stacks::whole::generated::check::{self, Checker, Status, Violation, bounds};
+use crate::stacks::whole::generated::config::SECOND;
+use crate::stacks::whole::generated::truth::Episode;
+use crate::stacks::whole::remotes::is_remote;
+
+pub(super) const POLL_NS: u64 = SECOND;
+/// A cluster that is configured never to settle is observed for this long.
+const SHORTEST_WAIT_NS: u64 = 200 * SECOND;
+/// How many transitions the driver triggers in order to test predictions.
+const PROMPTS: u32 = 4;
+
+impl Driver {
+    pub(super) fn has_settled(&mut self) -> bool {
+        let now = self.truth.now;
+        if self.is_world_busy() {
+            self.wait.progress_at = now;
+        }
+        let (waited, stalled) = (now - self.wait.began_at, now - self.wait.progress_at);
+        if waited > SHORTEST_WAIT_NS {
+            let text = format!("the cluster is still busy after {} s", waited / SECOND);
+            let violation = Violation::new(Checker::Convergence, text);
+            if check::is_exempt(&self.truth, &violation) {
+                return true;
+            } else if waited > bounds::convergence_ns(&self.truth) {
+                self.violation = Some(violation);
+                return false;
+            }
+        }
+        if stalled < bounds::quiet_ns(&self.truth) || now < self.wait.check_at {
+            return false;
+        }
+        // The full check is expensive, so it runs less often the longer nothing happens.
+        self.wait.check_at = now + (stalled / 8).min(10 * SECOND);
+        let open = check::at_rest(&self.truth, &self.world, self.wait.progress_at);
+        if open.is_empty() && now - self.wait.busy_at >= SECOND {
+            self.begin_episode();
+            return true;
+        }
+        // A prediction is wrong only if the next transition does not fulfil it.
+        if open.first().is_some_and(|it| it.checker == Checker::Prediction)
+            && self.wait.prompted_at < self.wait.progress_at
+            && self.wait.prompts < PROMPTS
+        {
+            self.wait.prompted_at = now;
+            self.wait.prompts += 1;
+            self.world.nodes().into_iter().for_each(|node| self.abort_transition(node));
+        }
+        let overdue = open.into_iter().find(|it| stalled > bounds::reaction_ns(&self.truth, it));
+        self.violation = overdue.map(|mut violation| {
+            violation.text += &format!(", and nothing has happened for {} s", stalled / SECOND);
+            violation
+        });
+        false
+    }
+
+    /// Whether an agent is working, or a fault is about to end.
+    fn is_world_busy(&self) -> bool {
+        let works = |work: &Work| !matches!(work, Work::Agent(run) if !run.hangs);
+        let is_fault = |it: &Timer| !matches!(it, Timer::ChildExits(_) | Timer::ChildTimesOut(_));
+        let is_recent = |at: &u64| self.truth.now < at + bounds::fencing_ns(self.truth.config());
+        self.pending_calls().next().is_some()
+            || self.children.values().any(|child| works(&child.work))
+            || self.timers.values().any(is_fault)
+            || self.devices.unanswered.values().any(is_recent)
+            || !self.starving.is_empty()
+    }
+
+    fn begin_episode(&mut self) {
+        self.world.counters.count("checked: settled cluster");
+        self.narrate(sansio::observe::Node(0), "the cluster has settled");
+        self.devices.unanswered.clear();
+        let dc = self.dc().filter(|dc| self.truth.nodes[dc].is_quorate);
+        let Some(status) = dc.and_then(|dc| Status::on(&self.world, dc)) else { return };
+        if self.truth.nodes.values().filter(|it| it.is_dc() && it.is_quorate).count() > 1 {
+            return;
+        }
+        for (id, node) in &mut self.truth.nodes {
+            if node.is_up()
+                && (!is_remote(*id) || self.truth.now >= self.truth.remotes_recover_at)
+                && dc.is_some_and(|dc| self.world.reaches(dc, *id))
+                && status.is_online(*id)
+                && status.failed(*id).next().is_none()
+            {
+                (node.is_suspect, node.may_have_lost_results) = (false, false);
+            }
+        }
+        for instance in self.truth.instances.values_mut() {
+            (instance.announced, instance.owed) = Default::default();
+        }
+        self.saved_cib = Some(status.root().document().snapshot());
+        let configs = vec![self.truth.versions[status.version()].clone()];
+        self.truth.episode = Episode { began_at: self.truth.now, configs, ..Episode::default() };
+    }
+}

@@ -1,0 +1,465 @@
+//! Simulated clusters of the whole resource manager: on each node the membership
+//! daemon and the six of the resource manager, with agents and a power switch that
+//! know the truth.
+//!
+//! ```text
+//!   World ─ node ─┬─ corosync ── based, fenced, execd, attrd, schedulerd, controld
+//!                 └─ what really runs, what really has power
+//! ```
+//!
+//! Remote and guest nodes run `pacemaker-remoted` in place of all these daemons.
+//!
+//! An administrator on each node does as a plan says; nobody else needs him.
+
+mod administrator;
+pub mod campaign;
+mod deciding;
+mod generated;
+mod inputs;
+mod remotes;
+mod run;
+mod shape;
+mod silent;
+mod telling;
+mod tools;
+
+use std::path::Path;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use crate::stacks::corosync::shape::Shape as Ring;
+use crate::stacks::corosync::{CLIENT, Corosync};
+use crate::{
+    AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack, Verb,
+};
+use agents::standard::Places;
+use attrd::Attrs;
+use based::Based;
+use controld::Controller;
+use execd::Executor;
+use execd::remoted::Remoted;
+use fenced::Fencer;
+use fenced::engine::Settings;
+use messaging::cluster::Kind;
+use messaging::ipc::{Codec, Users};
+use pcmk_types::FeatureSet;
+use sansio::edge::{Reset, Spawn};
+use sansio::observe::Node;
+use schedulerd::Schedulerd;
+use schema::Version;
+
+use administrator::Administrator;
+use deciding::Deciding;
+use inputs::Inputs;
+pub use remotes::Remotes;
+pub use run::run_scenario;
+pub use shape::{Part, Shape};
+use silent::Silent;
+use telling::Telling;
+
+/// With glibc's allocator, a fifth of a campaign's time is spent on allocation.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// The daemons of a cluster node, in the order in which they start.
+const DAEMONS: &[DaemonSpec] = &[
+    DaemonSpec {
+        name: "corosync",
+        services: &["cmap", "cfg", "cpg", "quorum", "votequorum"],
+        datagrams: true,
+    },
+    DaemonSpec { name: "pacemaker-based", services: &based::SERVICES, datagrams: false },
+    DaemonSpec {
+        name: "pacemaker-fenced",
+        services: &[pcmk_proto::fencer::SERVICE],
+        datagrams: false,
+    },
+    DaemonSpec {
+        name: "pacemaker-execd",
+        services: &[pcmk_proto::executor::SERVICE],
+        datagrams: false,
+    },
+    DaemonSpec {
+        name: "pacemaker-attrd",
+        services: &[pcmk_proto::attrd::SERVICE],
+        datagrams: false,
+    },
+    DaemonSpec { name: "pacemaker-schedulerd", services: &[schedulerd::SERVICE], datagrams: false },
+    DaemonSpec { name: CONTROLLER, services: &[controld::SERVICE], datagrams: false },
+    DaemonSpec { name: CLIENT, services: &[], datagrams: false },
+];
+
+/// The only daemon of a remote or guest node. It has the slot before the administrator's.
+const REMOTED_SPEC: DaemonSpec = DaemonSpec {
+    name: REMOTED,
+    services: &[
+        pcmk_proto::executor::SERVICE,
+        "cib_ro",
+        "cib_rw",
+        "cib_shm",
+        "attrd",
+        "stonith-ng",
+        "crmd",
+    ],
+    datagrams: false,
+};
+
+/// The daemons of a cluster with remote nodes. A daemon's slot decides when it starts, so other
+/// clusters keep the table without [`REMOTED_SPEC`].
+static WITH_REMOTED: LazyLock<Vec<DaemonSpec>> = LazyLock::new(|| {
+    let mut daemons = DAEMONS.to_vec();
+    daemons.insert(DAEMONS.len() - 1, REMOTED_SPEC);
+    daemons
+});
+
+/// The agent of the power switch, and how it describes itself.
+const FENCE: &str = "/usr/sbin/fence_sim";
+const ABOUT_FENCE: &str = "<resource-agent name=\"fence_sim\"><parameters>\
+     <parameter name=\"port\"/></parameters><actions><action name=\"reboot\"/>\
+     <action name=\"off\"/><action name=\"monitor\"/></actions></resource-agent>";
+
+/// How the agents of all resources describe themselves.
+const ABOUT_AGENT: &str = "<resource-agent name=\"sim\"><version>1.0</version><parameters>\
+     <parameter name=\"state\" unique=\"1\"/></parameters><actions><action name=\"start\"/>\
+     <action name=\"stop\"/><action name=\"monitor\"/></actions></resource-agent>";
+
+/// The one of them that decides.
+const CONTROLLER: &str = "pacemaker-controld";
+const REMOTED: &str = "pacemaker-remoted";
+
+/// The resource that the cluster keeps running.
+pub const RESOURCE: &str = "web";
+
+/// The stack.
+pub struct Whole {
+    /// The configuration of the membership daemon.
+    pub ring: Corosync,
+    /// That of the cluster.
+    pub shape: Shape,
+    /// Its remote and guest nodes.
+    pub remotes: Remotes,
+    /// The id of the one resource that is always there.
+    pub resource: String,
+    /// Whether each `State` observation carries the CIB's digest, as the `state` checker requires.
+    pub reports_digests: bool,
+}
+
+impl Default for Whole {
+    fn default() -> Self {
+        Self {
+            ring: Corosync { shape: Ring::plain() },
+            shape: Shape::default(),
+            remotes: Remotes::default(),
+            resource: RESOURCE.into(),
+            reports_digests: true,
+        }
+    }
+}
+
+fn pid(boot: &Boot<'_>) -> u32 {
+    100 + u32::try_from(boot.epoch).unwrap_or(u32::MAX - 100)
+}
+
+fn seed(boot: &Boot<'_>) -> u64 {
+    u64::from(boot.node.0) << 32 | boot.epoch
+}
+
+fn codec() -> Codec {
+    Codec { buffer: 1 << 20 }
+}
+
+/// Every client is root.
+struct Root;
+
+impl Users for Root {
+    fn name(&self, uid: u32) -> Option<String> {
+        (uid == 0).then(|| "root".to_string())
+    }
+}
+
+/// Patterns are plain names here.
+struct Names;
+
+impl attrd::Patterns for Names {
+    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, attrd::PatternError> {
+        Ok(names.iter().map(|name| *name == pattern).collect())
+    }
+}
+
+/// A machine with nothing else to do; the one that has run longer is older.
+#[derive(Debug)]
+struct Idle {
+    has_sbd: bool,
+}
+
+impl messaging::election::ProcessorTime for Idle {
+    fn user_time(&self) -> Duration {
+        Duration::from_millis(20)
+    }
+}
+
+impl controld::Machine for Idle {
+    fn processors(&self) -> u32 {
+        2
+    }
+
+    fn load(&self) -> Option<f64> {
+        Some(0.1)
+    }
+
+    fn time_of(&self, _: &str) -> Option<Duration> {
+        None
+    }
+
+    fn has_sbd(&self) -> bool {
+        self.has_sbd
+    }
+
+    fn patterns(&self) -> Option<&'static dyn sched_model::Patterns> {
+        Some(&system_libs::regex::Extended)
+    }
+}
+
+impl Whole {
+    fn limit(&self, node: Node) -> FeatureSet {
+        let index = usize::try_from(node.0).unwrap_or(1).saturating_sub(1);
+        self.shape.limits.get(index).copied().unwrap_or(FeatureSet::HIGHEST)
+    }
+
+    fn cluster(boot: &Boot<'_>, kind: Kind) -> messaging::cpg::Config {
+        messaging::cpg::Config {
+            kind: Some(kind),
+            pid: pid(boot),
+            host_name: format!("n{}", boot.node.0),
+            quorum: kind == Kind::CRMD || kind == Kind::STONITH_NG,
+            watch: false,
+            admit_gid: None,
+            reaping: kind != Kind::CRMD,
+            first_conn: 1,
+        }
+    }
+
+    fn based(&self, boot: &Boot<'_>) -> Based {
+        let mut random = [0; 16];
+        random[..4].copy_from_slice(&boot.node.0.to_le_bytes());
+        random[4..12].copy_from_slice(&boot.epoch.to_le_bytes());
+        let config = based::Config {
+            cluster: Some(Self::cluster(boot, Kind::CIB)),
+            codec: codec(),
+            cluster_uid: None,
+            seed: seed(boot),
+            feature_limit: self.limit(boot.node),
+            newest_schema: Version::new(3, 9),
+            files: based::Files::written(Path::new("/cib"), random),
+        };
+        Based::new(boot.now, config, Arc::new(Root))
+    }
+
+    fn executor_config(boot: &Boot<'_>) -> execd::Config {
+        let places = Places {
+            ocf_path: "/usr/lib/ocf/resource.d".into(),
+            ocf_root: "/usr/lib/ocf".into(),
+            ..Places::default()
+        };
+        execd::Config {
+            places,
+            cluster_user: None,
+            buffer: codec().buffer,
+            seed: seed(boot),
+            sbd_timeout_ms: None,
+            start_state: None,
+            stores_claims: true,
+        }
+    }
+
+    fn fencer(boot: &Boot<'_>, sbd_timeout_ms: Option<u64>) -> Fencer {
+        let settings = Settings {
+            own: String::new(),
+            pid: pid(boot),
+            alone: false,
+            environment: Vec::new(),
+            seed: seed(boot),
+            matches: |pattern, text| Some(pattern == text),
+            sbd_timeout_ms,
+        };
+        let config = fenced::Config {
+            cluster: Some(Self::cluster(boot, Kind::STONITH_NG)),
+            with_cib: true,
+            codec: codec(),
+            cluster_uid: None,
+            settings,
+            reset: Reset::Reboot,
+            flush: false,
+        };
+        Fencer::new(boot.now, config, Arc::new(Root)).with_patterns(&system_libs::regex::Extended)
+    }
+
+    fn attrd_config(&self, boot: &Boot<'_>) -> attrd::Config {
+        attrd::Config {
+            cluster: Self::cluster(boot, Kind::ATTRD),
+            stand_alone: false,
+            codec: codec(),
+            cluster_uid: None,
+            seed: seed(boot),
+            feature_limit: self.limit(boot.node),
+            age: Arc::new(Idle { has_sbd: false }),
+            patterns: Arc::new(Names),
+            users: Arc::new(Root),
+        }
+    }
+
+    fn controller(&self, boot: &Boot<'_>, sbd_timeout_ms: Option<u64>) -> Controller {
+        let config = controld::Config {
+            cluster: Self::cluster(boot, Kind::CRMD),
+            codec: codec(),
+            cluster_uid: None,
+            seed: seed(boot),
+            uuid: format!("{:08x}-0000-4000-8000-{:012x}", boot.node.0, boot.epoch),
+            feature_limit: self.limit(boot.node),
+            sbd_timeout: sbd_timeout_ms.map(|ms| format!("{ms}ms")),
+            start_state: None,
+            action_limit: None,
+        };
+        Controller::new(
+            config,
+            Arc::new(Idle { has_sbd: sbd_timeout_ms.is_some() }),
+            Arc::new(Root),
+        )
+    }
+
+    fn administrator(&self, boot: &Boot<'_>) -> Administrator {
+        let level = self.shape.common_limit();
+        Administrator::new(boot.node, self.resource.clone(), level, codec())
+    }
+}
+
+/// Wraps a core that reports no states, for use in a simulated node.
+pub fn driven<D: sansio::edge::Daemon + 'static>(core: D) -> Box<dyn Machine> {
+    Box::new(Driven::new(Silent(core), None))
+}
+
+impl Stack for Whole {
+    fn name(&self) -> &'static str {
+        "whole"
+    }
+
+    fn daemons(&self) -> &[DaemonSpec] {
+        if self.remotes.is_empty() { DAEMONS } else { &WITH_REMOTED }
+    }
+
+    fn knet_mtu(&self) -> Option<usize> {
+        self.ring.knet_mtu()
+    }
+
+    fn key(&self, configuration: u32) -> Option<u32> {
+        self.ring.key(configuration)
+    }
+
+    fn remote_nodes(&self) -> Vec<RemoteNode> {
+        self.remotes.for_world()
+    }
+
+    fn runs(&self, node: Node, slot: usize) -> bool {
+        let name = self.daemons()[slot].name;
+        name == CLIENT || (name == REMOTED) == remotes::is_remote(node)
+    }
+
+    /// As pacemakerd does (PCMKD-7). It does not respawn Corosync, which has the first slot.
+    fn needed_by(&self, slot: usize) -> Option<usize> {
+        let controller = self.daemons().iter().position(|daemon| daemon.name == CONTROLLER)?;
+        (1..controller).contains(&slot).then_some(controller)
+    }
+
+    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+        match self.daemons()[slot].name {
+            "corosync" => self.ring.boot(0, boot),
+            "pacemaker-based" => {
+                Box::new(Driven::new(Telling::new(self.based(boot), self.reports_digests), None))
+            }
+            "pacemaker-execd" => driven(Executor::new(boot.now, Self::executor_config(boot))),
+            REMOTED => {
+                let config = execd::remoted::Config::new(Self::executor_config(boot));
+                Box::new(Driven::new(Remoted::new(boot.now, config), None))
+            }
+            "pacemaker-schedulerd" => {
+                let config = schedulerd::Config {
+                    buffer: codec().buffer,
+                    cluster_user: None,
+                    seed: seed(boot),
+                };
+                Inputs::wanted(Schedulerd::new(config, &system_libs::regex::Extended), boot)
+            }
+            CONTROLLER => {
+                Box::new(Deciding::new(Box::new(Driven::new(self.controller(boot, None), None))))
+            }
+            CLIENT => Box::new(Driven::new(self.administrator(boot), None)),
+            "pacemaker-fenced" => driven(Self::fencer(boot, None)),
+            "pacemaker-attrd" => {
+                driven(Attrs::new(self.attrd_config(boot)).respawned(boot.is_respawn))
+            }
+            name => unreachable!("{name} is in the table and not here"),
+        }
+    }
+
+    fn coverage(&self, slot: usize) -> Coverage {
+        match self.daemons()[slot].name {
+            // Campaigns with remote nodes aim too few faults at the cluster nodes to reach it all.
+            CONTROLLER if self.remotes.is_empty() => Coverage::of::<Controller>(),
+            _ => Coverage { states: Vec::new(), timers: Vec::new() },
+        }
+    }
+
+    fn agent(&self, spawn: &Spawn) -> Option<AgentCall> {
+        if spawn.program == FENCE {
+            return fence_call(&spawn.stdin);
+        }
+        let verb = match spawn.args.last()?.as_str() {
+            // A simulated service that migrates is away between these two.
+            "start" | "migrate_from" => Verb::Start,
+            "stop" | "migrate_to" => Verb::Stop,
+            "monitor" => Verb::Monitor,
+            "promote" => Verb::Promote,
+            "demote" => Verb::Demote,
+            "meta-data" => return Some(AgentCall::Says { text: ABOUT_AGENT.into() }),
+            "notify" => return Some(AgentCall::Says { text: String::new() }),
+            _ => return None,
+        };
+        let name = spawn.env.iter().find(|(name, _)| name == "OCF_RESOURCE_INSTANCE");
+        Some(AgentCall::Resource { rsc: name?.1.clone(), verb })
+    }
+
+    fn trusts_looks(&self) -> bool {
+        true
+    }
+
+    fn seen_as(&self, node: Node, rsc: &str) -> String {
+        if shape::is_cloned(rsc) { format!("{rsc}:{node}") } else { rsc.into() }
+    }
+
+    fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
+        let cib = self.shape.first_cib(&self.resource, &self.remotes);
+        vec![("pacemaker-based", "cib.xml", cib.into_bytes())]
+    }
+
+    fn configuration(&self, node: Node, layout: &Layout, number: u32) -> Result<Vec<u8>, String> {
+        if remotes::is_remote(node) {
+            return Ok(execd::remoted::encode_sbd_timeout(None));
+        }
+        self.ring.configuration(node, layout, number)
+    }
+}
+
+fn fence_call(input: &[u8]) -> Option<AgentCall> {
+    let text = std::str::from_utf8(input).ok()?;
+    let option =
+        |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
+    let action = option("action")?;
+    match action {
+        "metadata" => Some(AgentCall::Says { text: ABOUT_FENCE.into() }),
+        "reboot" | "off" => {
+            let target = option("port")?.strip_prefix('n')?.parse().ok().map(Node)?;
+            Some(AgentCall::Fence { target, reboot: action == "reboot" })
+        }
+        _ => Some(AgentCall::Says { text: String::new() }),
+    }
+}

@@ -1,0 +1,239 @@
+//! What a cluster is like: what each node speaks, what is configured, and what must run
+//! when all is well.
+
+use crate::stacks::corosync::shape::Shape as Ring;
+use pcmk_types::FeatureSet;
+use sansio::Rng;
+use sansio::observe::Node;
+
+use crate::stacks::whole::Remotes;
+
+/// A cluster's configuration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Shape {
+    /// The feature set of the CIB that all begin with.
+    pub level: FeatureSet,
+    /// The highest feature set of each node, from node 1 on; others have no limit.
+    pub limits: Vec<FeatureSet>,
+    /// What stands in `crm_config`, name and value.
+    pub options: Vec<(String, String)>,
+    /// What there is beside the one resource.
+    pub parts: Vec<Part>,
+    /// Two nodes of which one is enough (`two_node`).
+    pub either: bool,
+}
+
+/// Resources with their constraints.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    /// Three in a group, which avoids the one resource.
+    Group,
+    /// A clone that the one resource needs.
+    Clone,
+    /// A clone of which one is promoted; the one resource is with it.
+    Promotable,
+    /// It needs a ticket; what happens when that is lost.
+    Ticket(&'static str),
+    /// It migrates.
+    Migrating,
+}
+
+/// The ticket.
+pub(crate) const TICKET: &str = "site";
+
+impl Default for Shape {
+    fn default() -> Self {
+        Self {
+            level: FeatureSet::DEFAULT,
+            limits: Vec::new(),
+            options: vec![("dc-deadtime".into(), "2s".into())],
+            parts: Vec::new(),
+            either: false,
+        }
+    }
+}
+
+/// Patience that ends while a fault lasts.
+const IMPATIENT: [(&str, &str); 5] = [
+    ("join-integration-timeout", "4s"),
+    ("join-finalization-timeout", "6s"),
+    ("node-pending-timeout", "5s"),
+    ("shutdown-escalation", "8s"),
+    ("transition-delay", "1s"),
+];
+
+const POLICIES: [&str; 6] = ["stop", "stop", "stop", "freeze", "demote", "ignore"];
+
+impl Shape {
+    /// The shape of a seed.
+    pub(crate) fn draw(rng: &mut Rng, nodes: u32) -> Self {
+        let levels = [
+            FeatureSet::LOWEST,
+            FeatureSet::new(3, 17, 4),
+            FeatureSet::new(3, 19, 0),
+            FeatureSet::DEFAULT,
+            FeatureSet::HIGHEST,
+        ];
+        let level = rng.pick(&levels).copied().unwrap_or(FeatureSet::HIGHEST);
+        let above: Vec<FeatureSet> = levels.into_iter().filter(|above| *above >= level).collect();
+        let limits = (0..nodes).map(|_| rng.pick(&above).copied().unwrap_or(level)).collect();
+        // Fencing that was given up is tried again when the cluster is looked at anew.
+        let mut options = vec![
+            ("dc-deadtime", "2s"),
+            ("stonith-timeout", "20s"),
+            ("cluster-recheck-interval", "25s"),
+        ];
+        options.extend(IMPATIENT.iter().filter(|_| rng.chance(300)));
+        options.push(("no-quorum-policy", rng.pick(&POLICIES).copied().unwrap_or("stop")));
+        let policies = ["stop", "fence", "freeze"];
+        let ticket = Part::Ticket(rng.pick(&policies).copied().unwrap_or("stop"));
+        let parts = [Part::Group, Part::Clone, Part::Promotable, ticket, Part::Migrating];
+        Self {
+            level,
+            limits,
+            options: options.into_iter().map(|(name, value)| (name.into(), value.into())).collect(),
+            parts: parts.into_iter().filter(|_| rng.chance(300)).collect(),
+            either: nodes == 2 && rng.chance(700),
+        }
+    }
+
+    /// The configuration of its membership daemon.
+    pub(crate) fn ring(&self) -> Ring {
+        let quorum = if self.either { vec!["two_node: 1".into()] } else { Vec::new() };
+        Ring { quorum, ..Ring::plain() }
+    }
+
+    /// The highest feature set that all nodes speak.
+    pub(crate) fn common_limit(&self) -> FeatureSet {
+        self.limits.iter().copied().min().unwrap_or(FeatureSet::HIGHEST)
+    }
+
+    /// The value of an option.
+    pub(crate) fn option(&self, name: &str) -> Option<&str> {
+        let mut found = self.options.iter().filter(|(other, _)| other == name);
+        found.next().map(|(_, value)| value.as_str())
+    }
+
+    /// The CIB that all begin with, with `rsc` as the one resource.
+    pub(crate) fn first_cib(&self, rsc: &str, remotes: &Remotes) -> String {
+        let option = |(name, value): &(String, String)| {
+            format!("<nvpair id=\"o-{name}\" name=\"{name}\" value=\"{value}\"/>")
+        };
+        let options: String = self.options.iter().map(option).collect();
+        let resources: String = self.parts.iter().map(|part| part.resources()).collect();
+        let constraints: String = self.parts.iter().map(|part| part.constraints(rsc)).collect();
+        let (resources, constraints) =
+            (resources + &remotes.resources(), constraints + &remotes.constraints());
+        let remote_hosts: String = remotes.fenceable().map(|node| format!(" {node}")).collect();
+        let (level, web) = (self.level, primitive(rsc, "Dummy", "", &monitor(rsc, 10, "")));
+        format!(
+            "<cib crm_feature_set=\"{level}\" validate-with=\"pacemaker-3.9\" epoch=\"1\" \
+             num_updates=\"0\" admin_epoch=\"0\"><configuration><crm_config>\
+             <cluster_property_set id=\"cib-bootstrap-options\">{options}</cluster_property_set>\
+             </crm_config><nodes/><resources>{web}\
+             <primitive id=\"switch\" class=\"stonith\" type=\"fence_sim\">\
+             <instance_attributes id=\"switch-of\"><nvpair id=\"switch-list\" \
+             name=\"pcmk_host_list\" value=\"n1 n2 n3 n4 n5{remote_hosts}\"/></instance_attributes>\
+             </primitive>{resources}</resources><constraints>{constraints}</constraints>\
+             <rsc_defaults><meta_attributes id=\"forget\"><nvpair id=\"forget-after\" \
+             name=\"failure-timeout\" value=\"20s\"/></meta_attributes></rsc_defaults>\
+             </configuration></cib>\n"
+        )
+    }
+
+    /// What runs on exactly one node each when all is well, as observations name it.
+    pub(crate) fn at_rest(&self, rsc: &str, nodes: &[Node]) -> Vec<String> {
+        let each = |name: &str| nodes.iter().map(|node| format!("{name}:{node}")).collect();
+        let mut all = vec![rsc.to_string()];
+        for part in &self.parts {
+            all.extend::<Vec<String>>(match part {
+                Part::Group => ["ip", "fs", "app"].map(String::from).into(),
+                Part::Clone => each("ping"),
+                Part::Promotable => {
+                    let mut all: Vec<String> = each("db");
+                    all.push("db@promoted".into());
+                    all
+                }
+                Part::Ticket(_) => vec!["shop".into()],
+                Part::Migrating => vec!["vm".into()],
+            });
+        }
+        all
+    }
+}
+
+/// Whether each node may run one of that name.
+pub(crate) fn is_cloned(rsc: &str) -> bool {
+    matches!(rsc, "ping" | "db")
+}
+
+pub(crate) fn monitor(rsc: &str, seconds: u32, role: &str) -> String {
+    format!(
+        "<op id=\"{rsc}-monitor-{seconds}\" name=\"monitor\" interval=\"{seconds}s\" \
+         timeout=\"20s\"{role}/>"
+    )
+}
+
+pub(crate) fn primitive(id: &str, kind: &str, meta: &str, operations: &str) -> String {
+    let meta = match meta {
+        "" => String::new(),
+        name => format!(
+            "<meta_attributes id=\"{id}-meta\"><nvpair id=\"{id}-{name}\" name=\"{name}\" \
+             value=\"true\"/></meta_attributes>"
+        ),
+    };
+    format!(
+        "<primitive id=\"{id}\" class=\"ocf\" provider=\"heartbeat\" type=\"{kind}\">\
+         <operations>{operations}</operations>{meta}</primitive>"
+    )
+}
+
+impl Part {
+    fn resources(self) -> String {
+        let dummy = |id: &str| primitive(id, "Dummy", "", &monitor(id, 10, ""));
+        match self {
+            Self::Group => {
+                format!("<group id=\"office\">{}</group>", ["ip", "fs", "app"].map(dummy).concat())
+            }
+            Self::Clone => format!("<clone id=\"pings\">{}</clone>", dummy("ping")),
+            Self::Promotable => {
+                let promoted = monitor("db", 10, " role=\"Promoted\"");
+                let operations = promoted + &monitor("db", 11, " role=\"Unpromoted\"");
+                format!(
+                    "<clone id=\"dbs\"><meta_attributes id=\"dbs-meta\"><nvpair id=\"dbs-can\" \
+                     name=\"promotable\" value=\"true\"/><nvpair id=\"dbs-notify\" name=\"notify\" \
+                     value=\"true\"/></meta_attributes>{}</clone>",
+                    primitive("db", "Stateful", "", &operations)
+                )
+            }
+            Self::Ticket(_) => dummy("shop"),
+            Self::Migrating => primitive("vm", "Dummy", "allow-migrate", &monitor("vm", 10, "")),
+        }
+    }
+
+    fn constraints(self, rsc: &str) -> String {
+        match self {
+            Self::Group => format!(
+                "<rsc_colocation id=\"apart\" rsc=\"office\" with-rsc=\"{rsc}\" score=\"-100\"/>"
+            ),
+            Self::Clone => {
+                format!(
+                    "<rsc_order id=\"online\" first=\"pings\" then=\"{rsc}\" score=\"INFINITY\"/>"
+                )
+            }
+            // The agent of a real database says itself how well it is.
+            Self::Promotable => format!(
+                "<rsc_location id=\"healthy\" rsc=\"dbs\"><rule id=\"healthy-rule\" role=\"Promoted\" \
+                 score=\"50\"><expression id=\"healthy-all\" attribute=\"#uname\" \
+                 operation=\"defined\"/></rule></rsc_location>\
+                 <rsc_colocation id=\"near\" rsc=\"{rsc}\" with-rsc=\"dbs\" with-rsc-role=\"Promoted\" \
+                 score=\"INFINITY\"/><rsc_order id=\"after\" first=\"dbs\" first-action=\"promote\" \
+                 then=\"{rsc}\" then-action=\"start\"/>"
+            ),
+            Self::Ticket(policy) => format!(
+                "<rsc_ticket id=\"licence\" rsc=\"shop\" ticket=\"{TICKET}\" loss-policy=\"{policy}\"/>"
+            ),
+            Self::Migrating => String::new(),
+        }
+    }
+}
