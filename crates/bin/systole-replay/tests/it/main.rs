@@ -1,15 +1,14 @@
 //! Runs the program on synthetic recordings.
 
 mod fixtures;
+mod miniature;
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use miniature::ring::{self, Ring};
+use membership::{Membership, Setup};
 use recorder::format::{Deadline, End, Header, Input, Kind, MAGIC, Time, encode};
-use sansio::observe::Node;
 use sansio::{Core, Mono, Now, Wall};
 
 /// A temporary recording directory.
@@ -39,21 +38,20 @@ fn time(ms: u64) -> Time {
     Time { mono: nanos, wall: 1_795_251_600_000_000_000 + nanos as i64, utc_offset_s: 0 }
 }
 
-/// A new ring core with a single node, and the header that its recorder would write.
-fn header(node: u32) -> (Ring, Header) {
-    let address = "127.0.0.1:7001".parse().expect("an address");
-    let nodes = BTreeMap::from([(Node(node), address)]);
-    let config = ring::Config { node: Node(node), epoch: 1, nodes, stored: None };
-    let at = time(0);
-    let header = Header {
-        daemon: "mini-ring".into(),
-        host: "alpha".into(),
-        node,
-        at: Some(at),
-        setup: config.encode(),
-        ..Header::default()
-    };
-    (Ring::new(Now { mono: Mono(at.mono), wall: Wall(at.wall), utc_offset_s: 0 }, config), header)
+/// The header of a recording that is only printed, and therefore needs no setup.
+fn header(node: u32) -> Header {
+    let (daemon, host) = ("corosync".into(), "alpha".into());
+    Header { daemon, host, node, at: Some(time(0)), ..Header::default() }
+}
+
+/// The header of a real recording of Corosync, and a new core with its setup.
+fn recorded_start() -> (Membership, Header) {
+    let segment = testkit::fixture("549456fe/recordings/corosync/segment-00000000.flr");
+    let header = recorder::replay::read(&segment).expect("a readable segment").header;
+    let at = header.at.expect("a start time");
+    let now = Now { mono: Mono(at.mono), wall: Wall(at.wall), utc_offset_s: 0 };
+    let setup = Setup::decode(&header.setup).expect("a valid setup");
+    (Membership::new(now, setup).expect("a valid configuration"), header)
 }
 
 fn paused(number: u64, ms: u64) -> Kind {
@@ -76,11 +74,11 @@ fn print_shows_every_record() {
     let due = Deadline { number: 2, at: Some(time(1500)), due: time(1499).mono };
     let end = End { why: "exit 0".into() };
     let entries =
-        vec![Kind::Header(header(1).1), paused(1, 1000), Kind::Deadline(due), Kind::End(end)];
+        vec![Kind::Header(header(1)), paused(1, 1000), Kind::Deadline(due), Kind::End(end)];
     recording.write(0, entries);
     let (code, out, _) = run(&["print"], recording.path());
     assert_eq!(code, Some(0));
-    assert!(out.contains("mini-ring") && out.contains("from process start"), "{out}");
+    assert!(out.contains("corosync") && out.contains("from process start"), "{out}");
     assert!(out.contains("Nov 21 09:00:01.000 1.000s #1 paused 700 ms"), "{out}");
     assert!(out.contains("#2 deadline 1.499s (1000 us late)"), "{out}");
     assert!(out.contains("end: exit 0"), "{out}");
@@ -89,8 +87,7 @@ fn print_shows_every_record() {
 #[test]
 fn damage_is_an_incomplete_recording_with_its_offset() {
     let recording = Recording::new();
-    let path =
-        recording.write(0, vec![Kind::Header(header(1).1), paused(1, 1000), paused(2, 2000)]);
+    let path = recording.write(0, vec![Kind::Header(header(1)), paused(1, 1000), paused(2, 2000)]);
     let mut bytes = fs::read(&path).expect("the segment");
     let last = bytes.len() - 1;
     bytes[last] ^= 1;
@@ -106,20 +103,20 @@ fn damage_is_an_incomplete_recording_with_its_offset() {
 #[test]
 fn run_drives_the_core_and_finds_differences() {
     let recording = Recording::new();
-    let (ring, header) = header(1);
-    let first = ring.poll_timeout().expect("a beat is due");
-    let due = Deadline { number: 1, at: Some(time(0)), due: first.0 };
+    let (core, header) = recorded_start();
+    let first = core.poll_timeout().expect("a timer is armed");
+    let due = Deadline { number: 1, at: header.at, due: first.0 };
     recording.write(0, vec![Kind::Header(header.clone()), Kind::Deadline(due)]);
-    let (code, out, _) = run(&["run", "--core", "mini-ring"], recording.path());
-    // This recording lacks the ring's initial outputs.
+    let (code, out, _) = run(&["run", "--core", "corosync"], recording.path());
+    // This recording lacks the core's initial outputs.
     assert_eq!(code, Some(1), "{out}");
     assert!(out.contains("-> Observe(RingUp)") && out.contains("recording has 0"), "{out}");
     let wrong = Deadline { number: 1, at: Some(time(9)), due: time(9).mono };
     recording.write(0, vec![Kind::Header(header), Kind::Deadline(wrong)]);
-    assert_eq!(run(&["run", "--core", "mini-ring"], recording.path()).0, Some(1));
-    let (code, _, err) = run(&["run", "--core", "mini-king"], recording.path());
-    assert_eq!((code, err.contains("mini-king")), (Some(64), true));
-    let (code, _, err) = run(&["run", "--core", "mini-ring", "--from", "9"], recording.path());
+    assert_eq!(run(&["run", "--core", "corosync"], recording.path()).0, Some(1));
+    let (code, _, err) = run(&["run", "--core", "no-such-core"], recording.path());
+    assert_eq!((code, err.contains("no-such-core")), (Some(64), true));
+    let (code, _, err) = run(&["run", "--core", "corosync", "--from", "9"], recording.path());
     assert_eq!((code, err.contains("no such segment")), (Some(64), true));
 }
 
@@ -128,8 +125,8 @@ fn timeline_merges_by_wall_clock_and_keeps_each_recording_in_order() {
     let (alpha, beta) = (Recording::new(), Recording::new());
     // The clock of alpha is set back between its second and third record.
     let entries = vec![paused(1, 1000), paused(2, 3000), paused(3, 2000)];
-    alpha.write(0, [vec![Kind::Header(header(1).1)], entries].concat());
-    beta.write(0, vec![Kind::Header(header(2).1), paused(1, 2500), paused(2, 3500)]);
+    alpha.write(0, [vec![Kind::Header(header(1))], entries].concat());
+    beta.write(0, vec![Kind::Header(header(2)), paused(1, 2500), paused(2, 3500)]);
     let (code, out, _) = run(&["timeline", alpha.path().to_str().expect("UTF-8")], beta.path());
     assert_eq!(code, Some(0));
     let order: Vec<&str> = out
@@ -139,12 +136,6 @@ fn timeline_merges_by_wall_clock_and_keeps_each_recording_in_order() {
         .collect();
     assert_eq!(
         order,
-        [
-            "n1 mini-ring #1",
-            "n2 mini-ring #1",
-            "n1 mini-ring #2",
-            "n1 mini-ring #3",
-            "n2 mini-ring #2"
-        ]
+        ["n1 corosync #1", "n2 corosync #1", "n1 corosync #2", "n1 corosync #3", "n2 corosync #2"]
     );
 }

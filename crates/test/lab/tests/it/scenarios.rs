@@ -108,7 +108,7 @@ fn plant_false_fence() {
 
 #[test]
 fn a_scenario_for_other_stacks_is_refused_by_name() {
-    let text = "title t\nnodes 1\nstacks miniature\nstart all\n";
+    let text = "title t\nnodes 1\nstacks whole\nstart all\n";
     let why = lab::run_text(text, &options()).unwrap_err();
-    assert!(why.contains("this scenario is for miniature"), "{why}");
+    assert!(why.contains("this scenario is for whole"), "{why}");
 }
