@@ -4,10 +4,10 @@
 mod arguments;
 
 use std::collections::BTreeMap;
-use std::process::ExitCode;
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::path::PathBuf;
+use std::process::ExitCode;
 
 use arguments::{Command, CommonArguments, KeeperArguments, RingArguments};
 use host::{Config, Made, Service};

@@ -1,52 +1,38 @@
-//! Simulated nodes, network, disks and time, all from one seed.
-//!
-//! [`World`] runs the daemons of a [`Stack`] by the same rules as the process
-//! driver: each is fed inputs, its deadlines are handled before any input, all
-//! outputs are drained after each. Everything between them is simulated: local
-//! connections with flow control, datagrams, TCP streams, disks, jobs, agents, the
-//! power switch, and the clocks of each node. Nothing is read from outside: one seed
-//! gives one trace.
+//! The deterministic cluster simulator. One seed gives one trace, and nothing is read from outside.
 //!
 //! ```text
-//!   plan (seed) ──▶ World ──▶ observations ──▶ checkers
-//!   scenario ─────▶   │
-//!                     ├─ node: clock, disk, agents, what really runs
-//!                     │    └─ daemons (Machine) ── local connections
-//!                     ├─ network: loss, delay, order, cuts
-//!                     └─ power switch
+//!   cli ─▶ stacks ─┬─▶ campaign ──┬─▶ engine ─▶ observations ─▶ checkers (crate `scenario`)
+//!                  └─▶ scenarios ─┘
 //! ```
 //!
-//! [`Sim`] is the world as a [`scenario::Cluster`]; [`campaign`] runs many seeds
-//! with random faults.
+//! | Module | Its job |
+//! |---|---|
+//! | `engine` | [`World`] simulates nodes, clocks, disks, the network, agents and the power switch. It runs the daemons of any [`Stack`]. |
+//! | [`campaign`] | Draws a plan of faults from a seed, runs and checks it, shrinks failures and searches for mutants. |
+//! | `scenarios` | [`Sim`] executes the steps of a scenario file in a world. |
+//! | [`stacks`] | What the nodes run. Each stack has its daemons, clients, faults and extra checks. [`stacks::STACKS`] lists them. |
+//! | [`cli`] | The command line of `cargo xtask sim`. |
+//! | [`cib_disk`] | A separate simulation, without a world, of power losses during the CIB's file operations. |
+//!
+//! Imports follow the arrows, so the engine and the campaign machinery know no particular stack.
 
 pub mod campaign;
-mod chatter;
-pub mod cib;
 pub mod cib_disk;
 pub mod cli;
-mod clock;
-pub mod corosync;
-mod disk;
 mod engine;
-pub mod fencer;
-mod limits;
-mod local;
-mod machine;
-pub mod miniature;
-mod network;
-mod queue;
-mod sim;
-mod stack;
-mod stream;
-mod tape;
-mod trace;
-pub mod whole;
+mod scenarios;
+pub mod stacks;
 
-pub use disk::{Disk, DiskWeather};
-pub use engine::{AgentWeather, Config, Counters, ProcessWeather, World};
-pub use limits::Limits;
-pub use machine::{Around, Driven, Machine};
-pub use network::{Network, Weather};
-pub use sim::{Outcome, Sim, run_scenario};
-pub use stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, RemoteNode, Stack, Verb};
-pub use trace::{Keep, Trace};
+pub use engine::disk::{Disk, DiskWeather};
+pub use engine::limits::Limits;
+pub use engine::machine::{Around, Driven, Machine};
+pub use engine::network::{Network, Weather};
+pub use engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, RemoteNode, Stack, Verb};
+pub use engine::trace::{Keep, Trace};
+pub use engine::world::{AgentWeather, Config, Counters, ProcessWeather, World};
+pub use scenarios::{Outcome, Sim};
+
+/// With glibc's allocator, a fifth of a campaign's time is spent on allocation. The library sets
+/// the allocator, so that the tests use it too.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -1,7 +1,7 @@
-//! The simulator's command: `cargo xtask sim ARGS`.
+//! The program behind `cargo xtask sim`.
 
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    sim::cli::main(sim::campaign::SUBJECTS)
+    sim::cli::main()
 }

@@ -1,25 +1,13 @@
-//! The world as a cluster that scenario files run on.
+//! Executes the steps of scenario files in a world. A stack wraps [`Sim`] to add the steps that only
+//! it supports.
 
 use std::collections::BTreeSet;
 
 use sansio::observe::{Node, Observation, PowerCause};
 use scenario::checkers::{Settings, Violation};
-use scenario::{Action, Cluster, Failure, Fencing, NodeSet, Report, Scenario};
+use scenario::{Action, Cluster, Failure, NodeSet, Report};
 
-use crate::stacks::miniature::Miniature;
-use crate::{Config, Keep, World};
-
-/// How long a node of the miniature without quorum may take to stop its resource:
-/// its grace, an agent's time limit twice, and room.
-pub(crate) const MINORITY_STOP_NS: u64 = 15_000_000_000;
-/// How long before its answer a fence agent may have switched the power: its
-/// time limit, and room.
-pub(crate) const FENCE_WINDOW_NS: u64 = 10_000_000_000;
-
-/// How long the miniature waits for a lost node where nothing can be fenced:
-/// longer than a node that lost quorum takes to stop when its agents are well,
-/// shorter than the agent's time limit.
-const PRETENDED_FENCING_NS: u64 = 4_500_000_000;
+use crate::World;
 
 /// A world that is driven by a scenario.
 pub struct Sim {
@@ -29,25 +17,7 @@ pub struct Sim {
 }
 
 impl Sim {
-    /// The cluster that `scenario` asks for, on the miniature.
-    pub fn new(scenario: &Scenario, seed: u64, keep: Keep) -> Result<Self, String> {
-        // The client's messages are what a plant can put out of order.
-        let stack = Miniature { chatter_ms: Some(500) };
-        let wanted = &scenario.stacks;
-        if !wanted.is_empty() && !wanted.iter().any(|name| name == "miniature") {
-            return Err(format!("it is for the stacks {}", wanted.join(", ")));
-        }
-        let (rsc, members) = unit(scenario)?;
-        let config = Config { keep, members, ..Config::new(seed, scenario.nodes, &rsc) };
-        let mut world = World::new(config, Box::new(stack));
-        if let Fencing::Off { .. } = scenario.fencing {
-            world.agents.pretends_ns = Some(PRETENDED_FENCING_NS);
-        }
-        Ok(Self { world, seen: 0 })
-    }
-
-    /// A world of any stack, for scenario files.
-    pub fn of(world: World) -> Self {
+    pub fn new(world: World) -> Self {
         Self { world, seen: 0 }
     }
 
@@ -81,16 +51,9 @@ impl Sim {
         }
     }
 
-    /// What the checkers are told of this run.
-    pub fn settings(&self, scenario: &Scenario) -> Settings {
-        let mut settings = Settings::majority(scenario.nodes);
-        settings.minority_stop_ns = MINORITY_STOP_NS;
-        settings.fence_window_ns = FENCE_WINDOW_NS;
-        settings.unable = self.world.unable();
-        match &scenario.fencing {
-            Fencing::On => settings,
-            Fencing::Off { because } => settings.without_fencing(because),
-        }
+    /// The error for a step that the stack does not support.
+    fn lacks(&self, feature: &str) -> String {
+        format!("the {} has no {feature}", self.world.stack().name())
     }
 
     fn each(&mut self, nodes: &NodeSet, mut action: impl FnMut(&mut World, Node)) {
@@ -116,13 +79,13 @@ impl Cluster for Sim {
             }
             Action::Freeze(n) => self.each(n, World::freeze),
             Action::Thaw(n) => self.each(n, World::thaw),
-            Action::Reload(_) => return Err("the miniature has no nodelist to reload".into()),
-            Action::Write(_) => return Err("the miniature has no configuration to change".into()),
+            Action::Reload(_) => return Err(self.lacks("nodelist to reload")),
+            Action::Write(_) => return Err(self.lacks("configuration to change")),
             Action::Ambush(..) => return Err("simulated nodes have no logs".into()),
             Action::Upgrade(_) | Action::Downgrade(_) => {
                 return Err("simulated nodes have no other programs".into());
             }
-            Action::Run(..) => return Err("the miniature has no administrator's commands".into()),
+            Action::Run(..) => return Err(self.lacks("administrator's commands")),
             Action::KillDaemon(n, daemon) => {
                 self.each(n, |world, node| {
                     let killed = world.kill_daemon(node, daemon);
@@ -167,20 +130,6 @@ impl Cluster for Sim {
     }
 }
 
-/// The one thing that the miniature keeps running: a resource, or a group of all
-/// resources, with its members; without resources, something that nobody sees.
-fn unit(scenario: &Scenario) -> Result<(String, Vec<String>), String> {
-    let all: Vec<String> = scenario.resources.iter().map(|rsc| rsc.id.clone()).collect();
-    match (all.as_slice(), scenario.groups.as_slice()) {
-        ([], []) => Ok(("idle".into(), all)),
-        ([one], []) => Ok((one.clone(), all)),
-        (_, [(group, members)]) if members.len() == all.len() => {
-            Ok((group.clone(), members.clone()))
-        }
-        _ => Err("the miniature keeps one resource, or one group of all of them".into()),
-    }
-}
-
 fn pairs(from: &NodeSet, to: &NodeSet) -> Vec<(Node, Node)> {
     let others = |a: Node| to.iter().map(move |b| (a, *b));
     from.iter().flat_map(|a| others(*a)).filter(|(a, b)| a != b).collect()
@@ -210,11 +159,4 @@ impl Outcome {
     pub fn passed(&self) -> bool {
         self.failure.is_none() && self.missed.is_empty() && self.unexpected.is_empty()
     }
-}
-
-/// Runs a scenario on the miniature with all checkers after it.
-pub fn run_scenario(scenario: &Scenario, seed: u64, keep: Keep) -> Result<Outcome, String> {
-    let mut sim = Sim::new(scenario, seed, keep)?;
-    let report = scenario::run(scenario, &mut sim);
-    Ok(sim.judge(&sim.settings(scenario), report))
 }

@@ -15,18 +15,12 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 
 /// Cargo, about to run the simulator; its arguments are to follow.
 fn command(workspace: &Workspace, args: &[String]) -> Command {
-    // Only these stacks need all daemons to be built.
-    let stacks =
-        ["whole", "whole-ideal", "generated", "sweep", "remote", "fast-failover", "usual-failover"];
-    let whole = args.windows(2).any(|pair| pair[0] == "--stack" && stacks.contains(&&*pair[1]));
-    let program = if whole { "whole-sim" } else { "sim" };
     // Both profiles have debug assertions. Only campaigns are long enough to repay an optimized build.
     let needs_dev =
         |arg: &String| ["--mutant", "--mutants", "--seed", "--scenario"].contains(&&**arg);
     let profile = if args.iter().any(needs_dev) { "dev" } else { "campaign" };
     let mut command = workspace.cargo();
-    command.args(["run", "--locked", "--profile", profile, "--package", "sim"]);
-    command.args(["--bin", program, "--"]);
+    command.args(["run", "--locked", "--profile", profile, "--package", "sim", "--"]);
     command
 }
 
@@ -37,15 +31,6 @@ mod tests {
     fn passes_to_cargo(args: &[&str], word: &str) -> bool {
         let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
         command(&Workspace { root: ".".into() }, &args).get_args().any(|arg| arg == word)
-    }
-
-    #[test]
-    fn the_whole_stack_is_built_only_where_it_is_asked_for() {
-        assert!(passes_to_cargo(&["--seeds", "3", "--stack", "whole"], "whole-sim"));
-        for stack in ["remote", "whole-ideal", "generated", "sweep"] {
-            assert!(passes_to_cargo(&["--stack", stack], "whole-sim"));
-        }
-        assert!(!passes_to_cargo(&["--stack", "corosync"], "whole-sim"));
     }
 
     #[test]

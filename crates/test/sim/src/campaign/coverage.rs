@@ -36,10 +36,10 @@ mod tests {
     fn what_never_occurred_is_named() {
         let mut counters = Counters::default();
         counters.count("fault: cut");
-        let missing = never_reached(crate::campaign::SUBJECTS[0], &counters);
+        let missing = never_reached(crate::stacks::find("corosync").unwrap(), &counters);
         assert!(!missing.iter().any(|name| name == "fault: cut"));
         assert!(missing.iter().any(|name| name == "fault: disk full"));
-        assert!(missing.iter().any(|name| name == "state gather of ring"));
-        assert!(missing.iter().any(|name| name == "timer ring-beat of ring"));
+        assert!(missing.iter().any(|name| name == "state gather of corosync"));
+        assert!(missing.iter().any(|name| name == "timer downcheck of corosync"));
     }
 }

@@ -8,8 +8,8 @@ use sansio::observe::Node;
 use super::plan::{Fault, Timed};
 use crate::{DiskWeather, Weather};
 
-pub(super) const SECOND: u64 = 1_000_000_000;
-pub(super) const MILLI: u64 = 1_000_000;
+pub(crate) const SECOND: u64 = 1_000_000_000;
+pub(crate) const MILLI: u64 = 1_000_000;
 
 /// Draws faults.
 #[derive(Debug)]
@@ -88,14 +88,14 @@ impl Maker {
         Weather { loss, duplicate, reorder, garble, delay_ns: (50_000, most) }
     }
 
-    pub(super) fn weather(&mut self, at: u64) {
+    pub(crate) fn weather(&mut self, at: u64) {
         let weather = self.draw_weather();
         self.add(at, Fault::Weather(weather));
         let end = self.later(at, 500, 10_000);
         self.add(end, Fault::HealNetwork);
     }
 
-    pub(super) fn local_weather(&mut self, at: u64) {
+    pub(crate) fn local_weather(&mut self, at: u64) {
         let (from, to, weather) = (self.node(), self.node(), self.draw_weather());
         self.add(at, Fault::LocalWeather(from, to, weather));
     }
@@ -168,7 +168,7 @@ impl Maker {
         self.add(end, Fault::Disk(node, DiskWeather::default()));
     }
 
-    pub(super) fn calendar(&mut self, at: u64) {
+    pub(crate) fn calendar(&mut self, at: u64) {
         let node = self.node();
         let by = i64::try_from(self.rng.below(200 * SECOND)).unwrap_or(0) - 100_000_000_000;
         self.add(at, Fault::Calendar(node, by));
@@ -194,7 +194,7 @@ impl Maker {
 
     /// A membership must be formed while a disk is slow, and its node dies
     /// before the disk has answered.
-    pub(super) fn crash_while_writing(&mut self, at: u64) {
+    pub(crate) fn crash_while_writing(&mut self, at: u64) {
         let (node, other) = (self.node(), self.node());
         let slow = DiskWeather { latency_ns: (200 * MILLI, 2 * SECOND), ..DiskWeather::default() };
         self.add(at, Fault::Disk(node, slow));

@@ -5,16 +5,13 @@
 //! bounded time. [`campaign`] runs many seeds, each twice, and counts what they
 //! reached; [`shrink()`] drops faults from a plan that fails while it still fails.
 
-mod cib;
-mod corosync;
 mod coverage;
-mod draw;
-mod fencer;
-mod miniature;
+pub(crate) mod draw;
 #[cfg(debug_assertions)]
 mod mutants;
 mod plan;
 mod run;
+mod shape;
 mod shrink;
 
 use std::collections::BTreeSet;
@@ -27,8 +24,9 @@ pub use coverage::never_reached;
 pub use draw::{Draw, Maker};
 #[cfg(debug_assertions)]
 pub use mutants::{Hunt, hunt};
-pub use plan::{Fault, HostFault, LinkFault, Loss, Of, Plan, Timed};
+pub use plan::{CLIENT, Fault, HostFault, LinkFault, Loss, Plan, Timed};
 pub use run::{Fault as Failure, RSC, Run, panic_text, run, run_twice};
+pub use shape::AnyShape;
 pub use shrink::shrink;
 
 use sansio::observe::{Node, Observation};
@@ -77,7 +75,7 @@ pub trait Subject: Sync {
 
     /// The shape of a plan's cluster, in words.
     fn shape(&self, plan: &Plan) -> String {
-        format!("{:?}", plan.of)
+        format!("{:?}", plan.shape)
     }
 
     /// Whether a seed lives twice, which shows that it gives one trace.
@@ -204,32 +202,8 @@ impl PartialEq for dyn Subject {
 
 impl Eq for dyn Subject {}
 
-/// Subjects to choose from, the default first.
-pub type Subjects = &'static [&'static dyn Subject];
-
-/// All subjects of this crate.
-pub const SUBJECTS: Subjects =
-    &[&miniature::Miniature, &corosync::Corosync, &cib::Cib, &fencer::Fencer, &corosync::Knet];
-
-/// The subject of that name.
-///
-/// # Errors
-/// There is none; says which there are.
-pub fn subject(subjects: Subjects, name: &str) -> Result<&'static dyn Subject, String> {
-    let found = subjects.iter().find(|subject| subject.name() == name);
-    found.copied().ok_or_else(|| {
-        let names: Vec<&str> = subjects.iter().map(|subject| subject.name()).collect();
-        format!("no stack is called \"{name}\"; there are {}", names.join(", "))
-    })
-}
-
-/// The plan of a seed on the miniature.
-pub fn plan_of(seed: u64, nodes: Option<u32>) -> Plan {
-    SUBJECTS[0].plan(seed, nodes)
-}
-
-/// What keeps these nodes from being one quorate ring.
-fn whole_ring(picture: &Picture, nodes: &[Node]) -> Option<String> {
+/// Why these nodes are not one quorate ring, or `None` if they are.
+pub(crate) fn whole_ring(picture: &Picture, nodes: &[Node]) -> Option<String> {
     let all: BTreeSet<Node> = nodes.iter().copied().collect();
     for node in nodes {
         if picture.members(*node).as_ref() != Some(&all) {

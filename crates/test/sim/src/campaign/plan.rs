@@ -7,11 +7,11 @@ use sansio::edge::Link;
 use sansio::observe::{Node, PowerCause};
 use scenario::PowerMode;
 
-use super::Subject;
-use crate::stacks::cib::shape::Shape as CibShape;
-use crate::stacks::corosync::shape::Shape;
-use crate::stacks::fencer::shape::Shape as Fencers;
+use super::{AnyShape, Subject};
 use crate::{DiskWeather, Weather, World};
+
+/// The name of the simulated client that receives [`Fault::Order`] in every stack.
+pub const CLIENT: &str = "client";
 
 const SECOND: u64 = 1_000_000_000;
 /// How long a daemon may take to come into the state in which it is lost.
@@ -24,8 +24,10 @@ pub struct Plan {
     pub seed: u64,
     /// How many nodes.
     pub nodes: u32,
-    /// What they run.
-    pub of: Of,
+    /// The stack that the nodes run.
+    pub subject: &'static dyn Subject,
+    /// The configuration of that stack.
+    pub shape: AnyShape,
     /// Bound of local connections.
     pub local_bound: usize,
     /// Whether recordings are replayed beside the daemons.
@@ -34,24 +36,6 @@ pub struct Plan {
     pub faults: Vec<Timed>,
     /// When everything heals.
     pub heal_at: u64,
-}
-
-/// The stack of a plan, with what is its own.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Of {
-    /// The miniature.
-    Miniature {
-        /// Mean time between messages of the client in milliseconds; None: no client.
-        chatter_ms: Option<u64>,
-    },
-    /// The membership daemon.
-    Corosync(Box<Shape>),
-    /// The CIB manager on the membership daemon.
-    Cib(Box<CibShape>),
-    /// Fencers in a room of their own.
-    Fencer(Box<Fencers>),
-    /// What another crate simulates; its shape follows from the seed.
-    Other(&'static dyn Subject),
 }
 
 /// A fault and when it happens.
@@ -187,21 +171,6 @@ pub enum Loss {
     Process,
 }
 
-impl Plan {
-    /// What this is a plan for.
-    pub fn subject(&self) -> &'static dyn Subject {
-        let name = match &self.of {
-            Of::Other(subject) => return *subject,
-            Of::Miniature { .. } => "miniature",
-            Of::Corosync(shape) if shape.knet.is_some() => "knet",
-            Of::Corosync(_) => "corosync",
-            Of::Cib(_) => "cib",
-            Of::Fencer(_) => crate::stacks::fencer::NAME,
-        };
-        super::subject(super::SUBJECTS, name).expect("every stack of a plan is a subject")
-    }
-}
-
 impl fmt::Display for Timed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:.3}s {:?}", self.at as f64 / SECOND as f64, self.fault)
@@ -261,7 +230,7 @@ impl Fault {
             Fault::Start(node) => world.start(*node),
             Fault::Configure(node, number) => world.configure(*node, *number),
             Fault::Order(node, order) => {
-                known(world.order(*node, crate::stacks::corosync::CLIENT, order));
+                known(world.order(*node, CLIENT, order));
                 world.counters.count(counter_of(order));
             }
             Fault::Inject(from, to, count, within_ns) => {

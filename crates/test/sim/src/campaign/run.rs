@@ -115,7 +115,7 @@ pub struct Run {
 
 /// Runs a plan once.
 pub fn run(plan: &Plan, keep: Keep) -> Run {
-    let subject = match plan.subject().runner() {
+    let subject = match plan.subject.runner() {
         Runner::Common(subject) => subject,
         Runner::Own(run) => return run(plan, keep),
     };
@@ -165,7 +165,7 @@ fn make_world(plan: &Plan, keep: Keep) -> World {
     config.shadow = plan.shadow;
     config.local_bound = plan.local_bound;
     config.tape = plan.faults.iter().any(|timed| matches!(timed.fault, Injected::Inject(..)));
-    World::new(config, plan.subject().stack(plan))
+    World::new(config, plan.subject.stack(plan))
 }
 
 /// How a life went.

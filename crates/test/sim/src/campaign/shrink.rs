@@ -44,12 +44,12 @@ mod tests {
     use sansio::observe::Node;
 
     use super::*;
-    use crate::campaign::{Fault, plan_of};
+    use crate::campaign::Fault;
 
     #[test]
     fn only_the_faults_that_matter_stay() {
         let faults = (1..=40).map(|n| Timed { at: n, fault: Fault::Kill(Node(1)) }).collect();
-        let plan = Plan { faults, ..plan_of(1, None) };
+        let plan = Plan { faults, ..crate::stacks::find("corosync").unwrap().plan(1, None) };
         let fails = |plan: &Plan| {
             let has = |at| plan.faults.iter().any(|timed| timed.at == at);
             has(7) && has(31)

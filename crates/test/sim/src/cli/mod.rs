@@ -1,8 +1,6 @@
-//! The simulator's command line: parse, run, print. Standard output is data,
-//! standard error is talk; exit status 0: all well, 1: something was found, 2:
-//! misuse.
+//! The simulator's command line. Results go to stdout, and progress to stderr. The exit status is 0
+//! on success, 1 if a run failed, and 2 for a usage error.
 
-mod bench;
 #[cfg(test)]
 mod tests;
 
@@ -10,17 +8,16 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use crate::Keep;
-use crate::campaign::{self, Explanation, Extent, Subject, Subjects, Summary};
+use crate::campaign::{self, Explanation, Extent, Subject, Summary};
+use crate::{Keep, stacks};
 
-/// A program that simulates these: its whole `main`.
-pub fn main(subjects: Subjects) -> ExitCode {
+pub fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     if args.iter().any(|arg| arg == "--help" || arg == "-h" || arg == "help") {
         println!("{USAGE}");
         return ExitCode::SUCCESS;
     }
-    match Command::parse(subjects, &args) {
+    match Command::parse(&args) {
         Ok(command) => command.run(),
         Err(why) => {
             eprintln!("sim: {why}\n\n{USAGE}");
@@ -92,13 +89,13 @@ pub struct Command {
 
 impl Command {
     /// Reads the arguments after the command's name.
-    pub fn parse(subjects: Subjects, args: &[String]) -> Result<Self, String> {
+    pub fn parse(args: &[String]) -> Result<Self, String> {
         let mut command = Command::default();
         let mut args = args.iter();
         while let Some(arg) = args.next() {
             let mut value = || args.next().ok_or_else(|| format!("{arg} wants a value"));
             match arg.as_str() {
-                "--stack" => command.stack = Some(campaign::subject(subjects, value()?)?),
+                "--stack" => command.stack = Some(stack(value()?)?),
                 "--seeds" => command.seeds = Some(number(value()?)?),
                 "--for" => command.time = Some(time(value()?)?),
                 "--from" => command.from = Some(number(value()?)?),
@@ -117,13 +114,13 @@ impl Command {
         }
         command.check()?;
         for name in command.subject().includes().iter().filter(|_| !command.alone) {
-            command.included.push(campaign::subject(subjects, name)?);
+            command.included.push(stack(name)?);
         }
         Ok(command)
     }
 
     fn subject(&self) -> &'static dyn Subject {
-        self.stack.unwrap_or(campaign::SUBJECTS[0])
+        self.stack.unwrap_or(stacks::DEFAULT)
     }
 
     fn check(&self) -> Result<(), String> {
@@ -154,7 +151,7 @@ impl Command {
     /// Does it.
     pub fn run(&self) -> ExitCode {
         let good = if self.bench {
-            bench::bench();
+            stacks::miniature::bench();
             true
         } else if self.mutants {
             self.with_included(Self::run_mutants)
@@ -346,6 +343,10 @@ fn print_counters(summary: &Summary) {
     for ((daemon, timer), count) in &summary.counters.timers {
         println!("{count:>10}  timer {timer} of {daemon}");
     }
+}
+
+fn stack(name: &str) -> Result<&'static dyn Subject, String> {
+    stacks::find(name).map_err(|unknown| unknown.to_string())
 }
 
 fn number(text: &str) -> Result<u64, String> {

@@ -2,7 +2,7 @@ use super::*;
 
 fn parse(text: &str) -> Result<Command, String> {
     let args: Vec<String> = text.split_whitespace().map(String::from).collect();
-    Command::parse(campaign::SUBJECTS, &args)
+    Command::parse(&args)
 }
 
 #[test]

@@ -56,7 +56,7 @@ pub struct IdealDaemon {
 }
 
 impl IdealDaemon {
-    pub(super) fn new(now: Now, setup: Setup) -> Result<Self, String> {
+    pub(crate) fn new(now: Now, setup: Setup) -> Result<Self, String> {
         let config = setup.reading.config().map_err(|refused| refused.to_string())?;
         let (votes, tracked_votes) = (votes(&config), setup.stored_votes);
         let services = services::Config {

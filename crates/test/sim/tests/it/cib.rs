@@ -4,7 +4,7 @@ use sim::Keep;
 use sim::campaign::{self, Extent, Plan, Subject};
 
 fn subject() -> &'static dyn Subject {
-    campaign::subject(campaign::SUBJECTS, "cib").expect("it is a subject")
+    sim::stacks::find("cib").expect("it is a subject")
 }
 
 #[test]

@@ -10,7 +10,7 @@ use sim::{Config, Keep, World};
 const SECOND: u64 = 1_000_000_000;
 
 fn subject() -> &'static dyn Subject {
-    campaign::subject(campaign::SUBJECTS, "corosync").expect("it is a subject")
+    sim::stacks::find("corosync").expect("it is a subject")
 }
 
 pub(crate) fn world(seed: u64, nodes: u32, shape: Shape) -> World {
@@ -51,13 +51,17 @@ pub(crate) fn form(world: &mut World, within_ns: u64) -> u64 {
 
 #[test]
 fn a_seed_is_one_trace() {
+    let mut hashes = std::collections::BTreeSet::new();
     for seed in 1..=6 {
         let plan = subject().plan(seed, None);
         let (one, two) = (campaign::run(&plan, Keep::All), campaign::run(&plan, Keep::All));
         let differs = one.lines.iter().zip(&two.lines).find(|(a, b)| a != b);
         assert_eq!(differs, None, "seed {seed}");
         assert_eq!((one.hash, one.lines.len()), (two.hash, two.lines.len()));
+        assert_eq!(one.observations, two.observations);
+        hashes.insert(one.hash);
     }
+    assert_eq!(hashes.len(), 6, "each seed has a trace of its own");
 }
 
 #[test]

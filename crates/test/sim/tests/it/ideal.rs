@@ -1,12 +1,12 @@
 //! The ideal ring, judged by the checkers that judge totem and compared with totem.
 
 use sansio::observe::{Node, PowerCause};
-use sim::campaign::{self, Of, Plan};
+use sim::campaign::{self, AnyShape, Plan};
 use sim::stacks::corosync::shape::{Shape, configuration};
 use sim::stacks::corosync::{CLIENT, DAEMON};
 use sim::{Keep, World};
 
-use crate::stacks::corosync::{form, standing, world};
+use crate::corosync::{form, standing, world};
 
 const MS: u64 = 1_000_000;
 const SECOND: u64 = 1000 * MS;
@@ -33,9 +33,8 @@ fn isolate_third(world: &mut World) {
 }
 
 fn ideal_plan(seed: u64) -> Plan {
-    let mut plan = campaign::subject(campaign::SUBJECTS, "corosync").unwrap().plan(seed, None);
-    let Of::Corosync(shape) = &mut plan.of else { panic!("not a plan of Corosync") };
-    shape.ideal = true;
+    let mut plan = sim::stacks::find("corosync").unwrap().plan(seed, None);
+    plan.shape = AnyShape::new(Shape { ideal: true, ..plan.shape.get::<Shape>().clone() });
     plan
 }
 

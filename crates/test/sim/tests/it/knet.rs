@@ -8,7 +8,7 @@ use sim::stacks::corosync::shape::{Shape, Work};
 use sim::stacks::corosync::{Corosync, DAEMON};
 use sim::{Config, Keep, World};
 
-use crate::stacks::corosync::form;
+use crate::corosync::form;
 
 const MILLI: u64 = 1_000_000;
 const SECOND: u64 = 1_000 * MILLI;

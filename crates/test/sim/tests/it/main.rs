@@ -1,11 +1,11 @@
-//! The simulator: scenario files, plants, seeds; on the miniature, the CIB manager and the
-//! membership daemon.
+//! Tests of the simulator's engine, and of each stack in it.
 
 mod cib;
 mod cib_disk;
 mod corosync;
+mod engine;
 mod ideal;
 mod knet;
-mod scenarios;
-mod seeds;
+mod miniature;
+mod scenario_files;
 mod whole;

@@ -74,7 +74,7 @@ pub(super) fn tier(context: &Context<'_>, results: &mut Results) -> Result<(), F
 
 /// Runs the simulator. It prints only the summary line of a run that passes.
 fn simulate(workspace: &Workspace, args: &str) -> Result<(), Failure> {
-    let mut command = workspace.program(&Profile::Dev.directory(workspace).join("whole-sim"));
+    let mut command = workspace.program(&Profile::Dev.directory(workspace).join("sim"));
     let (start, mut lines) = (Instant::now(), Vec::new());
     let end = stream(command.args(args.split(' ')), SILENCE, |line| lines.push(line.to_owned()))?;
     if let Some(summary) = lines.last().filter(|_| end.status.success()) {

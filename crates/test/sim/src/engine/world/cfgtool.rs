@@ -6,7 +6,7 @@ use sansio::observe::Node;
 
 use super::output::ACCEPTED;
 use super::{What, World};
-use crate::stacks::corosync::CFG_RELOAD;
+use crate::engine::CFG_RELOAD;
 use crate::engine::local::Pid;
 
 const RETRY_NS: u64 = 100_000_000;

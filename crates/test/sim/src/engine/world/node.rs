@@ -11,8 +11,8 @@ use super::agents::Agent;
 use super::unable::Impediments;
 use crate::Machine;
 use crate::engine::clock::Clock;
-use crate::engine::ideal::RingEvent;
 use crate::engine::disk::Disk;
+use crate::engine::ideal::RingEvent;
 
 /// A node.
 pub(super) struct NodeState {

@@ -5,6 +5,7 @@
 //! its group says that it is the primary, asks all for the versions of their
 //! CIBs, and has the node with the highest send its CIB to all.
 
+pub(super) mod campaign;
 mod client;
 mod ledger;
 pub mod shape;
@@ -22,10 +23,9 @@ use sansio::edge::Spawn;
 use sansio::observe::Node;
 
 use crate::Machine;
-use crate::stacks::corosync::Corosync;
 use crate::engine::machine::Driven;
 use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack};
-
+use crate::stacks::corosync::Corosync;
 use client::Client;
 use ledger::Ledger;
 use shape::Shape;

@@ -1,8 +1,8 @@
 //! The stack of the membership daemon: the whole of corosync as one core, and a
 //! client that uses all its services.
 
+pub(super) mod campaign;
 mod client;
-pub mod ideal;
 pub mod knet;
 mod refusal;
 pub mod shape;
@@ -12,11 +12,12 @@ use sansio::edge::Spawn;
 use sansio::observe::Node;
 
 use crate::Machine;
+pub use crate::campaign::CLIENT;
+use crate::engine::ideal::IdealDaemon;
 use crate::engine::machine::Driven;
 use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack};
 
 use client::Client;
-use ideal::IdealDaemon;
 use refusal::Refusal;
 use shape::Shape;
 
@@ -27,13 +28,8 @@ pub struct Corosync {
     pub shape: Shape,
 }
 
-/// The cfg request of `corosync-cfgtool -R`.
-pub(crate) const CFG_RELOAD: i32 = 7;
-
 /// The daemon's name.
 pub const DAEMON: &str = "corosync";
-/// The client's.
-pub const CLIENT: &str = "client";
 
 const DAEMONS: &[DaemonSpec] = &[
     DaemonSpec {

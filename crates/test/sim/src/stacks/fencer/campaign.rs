@@ -5,17 +5,16 @@ use std::collections::BTreeSet;
 use sansio::Rng;
 use sansio::observe::Node;
 
-use super::draw::{MILLI, SECOND};
-use super::plan::{Fault, Of, Plan, Timed};
-use super::{Runner, Subject};
 use crate::Stack;
+use crate::campaign::draw::{MILLI, SECOND};
+use crate::campaign::{AnyShape, Fault, Plan, Runner, Subject, Timed};
 use crate::stacks::fencer::shape::Profile;
 use crate::stacks::fencer::{Fencers, Manner, NAME};
 
 /// Fencers in a room of their own: [`crate::stacks::fencer`].
-pub(super) struct Fencer;
+pub(in crate::stacks) struct FencerCampaign;
 
-impl Subject for Fencer {
+impl Subject for FencerCampaign {
     fn name(&self) -> &'static str {
         NAME
     }
@@ -27,10 +26,7 @@ impl Subject for Fencer {
     }
 
     fn runner(&self) -> Runner<'_> {
-        Runner::Own(|plan, keep| match &plan.of {
-            Of::Fencer(shape) => crate::stacks::fencer::live(plan, shape, keep),
-            _ => unreachable!("the fencer's plans have its shape"),
-        })
+        Runner::Own(|plan, keep| super::live(plan, plan.shape.get(), keep))
     }
 
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
@@ -40,6 +36,10 @@ impl Subject for Fencer {
 
     fn stack(&self, _: &Plan) -> Box<dyn Stack> {
         Box::new(Fencers)
+    }
+
+    fn shape(&self, plan: &Plan) -> String {
+        format!("Fencer({:?})", plan.shape)
     }
 
     fn faults(&self) -> &'static [&'static str] {
@@ -52,7 +52,8 @@ impl Subject for Fencer {
     }
 }
 
-/// Mistakes that the room hardly meets, and why; the talks of `world`'s own tests find them.
+/// Mutants that a campaign rarely triggers, each with the reason. This stack's unit tests detect
+/// them.
 const HARDLY_MET: &[(&str, &str)] = &[
     ("FENCE-2/remove", "only a peer of the reference leaves the choice of devices to who does it"),
     ("FENCE-2/weaken", "only a peer of the reference leaves the choice of devices to who does it"),
@@ -114,7 +115,8 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let mut faults = maker.faults;
     faults.sort_by_key(|timed| timed.at);
     let (local_bound, shadow) = (0, false);
-    Plan { seed, nodes, of: Of::Fencer(Box::new(shape)), local_bound, shadow, faults, heal_at: at }
+    let shape = AnyShape::new(shape);
+    Plan { seed, nodes, subject: &FencerCampaign, shape, local_bound, shadow, faults, heal_at: at }
 }
 
 /// Draws what happens in a room.

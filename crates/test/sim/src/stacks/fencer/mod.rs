@@ -9,6 +9,7 @@
 //! node fenced that ran the service, and starts the service elsewhere when it is told that
 //! this was done.
 
+pub(super) mod campaign;
 mod life;
 #[cfg(test)]
 mod rejoins;

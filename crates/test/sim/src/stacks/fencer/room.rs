@@ -8,12 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use agents::fence::Definition;
+use fenced::engine::{Client, Nodes, Settings};
+use fenced::{Configured, Engine};
 use pcmk_proto::fencer::Message;
 use sansio::edge::{Child, ChildEvent};
 use sansio::{Mono, Now, Wall};
-
-use fenced::engine::{Client, Nodes, Settings};
-use fenced::{Configured, Engine};
 
 use crate::Counters;
 use crate::{Keep, Trace};

@@ -1,8 +1,8 @@
-//! How fast the simulator is.
+//! `sim --bench`: measures the engine's speed on the miniature, whose daemons cost little.
 
 use std::time::Instant;
 
-use crate::stacks::miniature::Miniature;
+use super::Miniature;
 use crate::{Config, World};
 
 const SECOND: u64 = 1_000_000_000;
@@ -10,11 +10,11 @@ const SECOND: u64 = 1_000_000_000;
 const WARM_S: u64 = 10;
 const MEASURED_S: u64 = 60;
 
-/// Prints simulated node-seconds per second of wall time for 5 and 32 nodes in
-/// peace, each with a resource and a client that sends messages, on one thread.
-pub(super) fn bench() {
+/// Prints the simulated node-seconds per second of wall time, on one thread, for 5 and 32 nodes
+/// without faults. Each cluster has a resource, and each node a client that sends messages.
+pub(crate) fn bench() {
     for nodes in [5, 32] {
-        let mut world = peaceful(nodes);
+        let mut world = started_world(nodes);
         world.run_until(WARM_S * SECOND);
         let (sent, lines) = (sent(&world), world.trace().count());
         let begun = Instant::now();
@@ -32,7 +32,7 @@ pub(super) fn bench() {
     }
 }
 
-/// All checkers over the observations of the run.
+/// Times all checkers on the run's observations.
 fn check(world: &World, nodes: u32) {
     let trace = world.observations();
     let begun = Instant::now();
@@ -42,7 +42,7 @@ fn check(world: &World, nodes: u32) {
     println!("{nodes:>2} nodes: all checkers over {} observations in {took:.3} s", trace.len());
 }
 
-fn peaceful(nodes: u32) -> World {
+fn started_world(nodes: u32) -> World {
     let mut world =
         World::new(Config::new(1, nodes, "rsc"), Box::new(Miniature { chatter_ms: Some(1000) }));
     for node in world.nodes() {

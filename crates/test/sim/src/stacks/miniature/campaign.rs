@@ -1,27 +1,23 @@
-//! Campaigns of the miniature.
+//! The faults of the miniature's campaign, and the conditions for its recovery.
 
 use sansio::Rng;
 use sansio::observe::Node;
 use scenario::{Picture, PowerMode};
 
-use super::draw::{Draw, MILLI, Maker, SECOND};
-use super::plan::{Fault, Of, Plan};
-use super::{Recovery, Runner, Subject, whole_ring};
-use crate::stacks::miniature::Miniature as Stacked;
-use crate::scenarios::{FENCE_WINDOW_NS, MINORITY_STOP_NS};
-use crate::{Stack, World};
+use super::{FENCE_WINDOW_NS, MINORITY_STOP_NS, Miniature};
+use crate::campaign::draw::{Draw, MILLI, Maker, SECOND};
+use crate::campaign::{AnyShape, Fault, Plan, Recovery, Runner, Subject, whole_ring};
+use crate::{Keep, Outcome, Stack, World};
 
-/// The longest call of an agent that is well.
+/// The longest action of a healthy agent.
 const QUICK_AGENT: u64 = 200 * MILLI;
-/// How long a healed cluster may take to be whole again.
+/// How long a healed cluster may take to converge.
 const CONVERGE_NS: u64 = 90 * SECOND;
-/// What it keeps running.
 const RSC: &str = "rsc";
 
-/// The cluster in miniature.
-pub(super) struct Miniature;
+pub(in crate::stacks) struct MiniatureCampaign;
 
-impl Subject for Miniature {
+impl Subject for MiniatureCampaign {
     fn name(&self) -> &'static str {
         "miniature"
     }
@@ -35,11 +31,7 @@ impl Subject for Miniature {
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
-        let chatter_ms = match &plan.of {
-            Of::Miniature { chatter_ms } => *chatter_ms,
-            Of::Corosync(_) | Of::Cib(_) | Of::Fencer(_) | Of::Other(_) => Some(1),
-        };
-        Box::new(Stacked { chatter_ms })
+        Box::new(*plan.shape.get::<Miniature>())
     }
 
     fn faults(&self) -> &'static [&'static str] {
@@ -50,20 +42,20 @@ impl Subject for Miniature {
         &self,
         scenario: &scenario::Scenario,
         seed: u64,
-        keep: crate::Keep,
-    ) -> Result<crate::Outcome, String> {
-        crate::run_scenario(scenario, seed, keep)
+        keep: Keep,
+    ) -> Result<Outcome, String> {
+        super::run_scenario(scenario, seed, keep)
     }
 
     fn mutants(&self) -> Vec<&'static str> {
-        ::miniature::MUTANTS.to_vec()
+        miniature::MUTANTS.to_vec()
     }
 }
 
-impl Recovery for Miniature {
+impl Recovery for MiniatureCampaign {
     fn settings(&self, _: &Plan, settings: &mut scenario::checkers::Settings) {
         settings.minority_stop_ns = MINORITY_STOP_NS;
-        // Its keeper looks after itself: a pause is no matter of its ring.
+        // The keeper has its own quorum timer, so a paused ring daemon excuses nothing.
         settings.paused.clear();
         settings.fence_window_ns = FENCE_WINDOW_NS;
     }
@@ -72,7 +64,7 @@ impl Recovery for Miniature {
         CONVERGE_NS
     }
 
-    /// One quorate ring of all, the resource active once, one state.
+    /// Requires one quorate ring of all nodes, one active resource, and equal boards.
     fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
         let nodes = world.nodes();
         whole_ring(picture, &nodes).or_else(|| {
@@ -89,13 +81,13 @@ impl Recovery for Miniature {
 
 /// The plan of a seed; `nodes` overrides the number of nodes.
 fn plan(seed: u64, nodes: Option<u32>) -> Plan {
-    let stack = Stacked { chatter_ms: Some(1) };
+    let stack = Miniature { chatter_ms: Some(1) };
     let daemons: Vec<&'static str> = stack.daemons().iter().map(|spec| spec.name).collect();
     let mut rng = Rng::new(seed).fork(0x0007_1a7e);
     let counts = [3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 4, 4, 7, 6, 2, 1];
     let drawn = rng.pick(&counts).copied().unwrap_or(3);
     let nodes = nodes.unwrap_or(drawn);
-    // All nodes together must not say more than one of them can order.
+    // Large clusters send less per node, or the representative could not order it all.
     let crowd = u64::from(nodes).div_ceil(7).pow(2);
     let chatter_ms = rng.chance(600).then(|| rng.range(20, 800) * crowd);
     let daemons =
@@ -110,7 +102,8 @@ fn plan(seed: u64, nodes: Option<u32>) -> Plan {
     Plan {
         seed,
         nodes,
-        of: Of::Miniature { chatter_ms },
+        subject: &MiniatureCampaign,
+        shape: AnyShape::new(Miniature { chatter_ms }),
         local_bound: rng.pick(&bounds).copied().unwrap_or(64),
         shadow: rng.chance(150),
         faults,
@@ -137,7 +130,7 @@ const MENU: &[Draw] = &[
     Maker::slow_local,
     Maker::crash_while_writing,
     Maker::all_apart,
-    Maker::blind_keepers,
+    Maker::failing_probes,
 ];
 
 impl Maker {
@@ -170,8 +163,8 @@ impl Maker {
         self.add(end, Fault::Jobs(0, 5 * MILLI));
     }
 
-    /// Keepers start again and cannot find out what runs.
-    fn blind_keepers(&mut self, at: u64) {
+    /// Restarts keepers while most probes fail.
+    fn failing_probes(&mut self, at: u64) {
         self.add(at, Fault::Agents([0, 0, 700, 0], QUICK_AGENT));
         for node in self.nodes.clone() {
             let when = self.later(at, 1, 600);
@@ -241,10 +234,7 @@ mod tests {
             let chatters = plan.faults.iter().any(|timed| {
                 matches!(timed.fault, Fault::KillDaemon(_, "chatter") | Fault::Pause(_, "chatter"))
             });
-            assert!(
-                !chatters || matches!(plan.of, Of::Miniature { chatter_ms: Some(_) }),
-                "seed {seed}"
-            );
+            assert!(!chatters || plan.shape.get::<Miniature>().chatter_ms.is_some(), "seed {seed}");
         }
     }
 }

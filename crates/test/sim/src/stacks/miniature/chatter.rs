@@ -1,13 +1,13 @@
-//! A client of the ring that sends messages now and then: work for the order of
-//! messages, and for local connections, that no resource would give.
+//! A client of the ring daemon that multicasts at random intervals, which exercises message ordering
+//! and local connections more than the keepers do.
 //!
-//! It is an oracle too, for what only a client can see: each message says for
-//! which ring it was meant, and whoever gets it in another one panics.
+//! It also checks [MIN-9], which only a client can observe: each message names the ring for which
+//! it was sent, and a receiver panics if it is delivered in another one.
 
 use std::time::Duration;
 
-use ::miniature::ipc::{self, DELIVER, DeliverEvent, MCAST, TRACK, VIEW, ViewEvent};
-use ::miniature::ring;
+use miniature::ipc::{self, DELIVER, DeliverEvent, MCAST, TRACK, VIEW, ViewEvent};
+use miniature::ring;
 use sansio::edge::{self, Channel, Conn, Frame, Input, Output};
 use sansio::observe::{Node, RingId};
 use sansio::wire::{Reader, Writer};
@@ -19,21 +19,20 @@ use sansio::{
 sansio::timers! {
     /// The client's timers.
     enum Timer {
-        /// Connect to the ring again.
+        /// Reconnect to the ring daemon.
         Reconnect => "chatter-reconnect",
-        /// Say something.
-        Speak => "chatter-speak",
+        /// Send the next messages.
+        Send => "chatter-speak",
     }
 }
 
 const RECONNECT: Duration = Duration::from_millis(200);
 const OUTBOX: usize = 32;
-/// No keeper's message begins so.
+/// The first byte of this client's messages. No keeper's message starts with it.
 const MARK: u8 = 0xff;
 
-/// The client.
 #[derive(Debug)]
-pub(crate) struct Chatter {
+pub(super) struct Chatter {
     mean_ms: u64,
     rng: Rng,
     conn: Conn,
@@ -46,7 +45,7 @@ pub(crate) struct Chatter {
 }
 
 impl Chatter {
-    pub(crate) fn new(now: Now, mean_ms: u64, seed: u64) -> Self {
+    pub(super) fn new(now: Now, mean_ms: u64, seed: u64) -> Self {
         let mut chatter = Self {
             mean_ms,
             rng: Rng::new(seed),
@@ -70,7 +69,7 @@ impl Chatter {
 
     fn arm(&mut self, now: Mono) {
         let ms = self.rng.range(1, self.mean_ms * 2);
-        self.timers.arm(Timer::Speak, now + Duration::from_millis(ms));
+        self.timers.arm(Timer::Send, now + Duration::from_millis(ms));
     }
 
     fn request(&mut self, id: i32, body: Vec<u8>) {
@@ -78,8 +77,8 @@ impl Chatter {
         self.out.push(Output::Frame { conn: self.conn, frame });
     }
 
-    /// Says up to a few things at once, so that messages of several nodes cross.
-    fn speak(&mut self, now: Mono) {
+    /// Sends a small burst, so that the messages of several nodes cross.
+    fn send_burst(&mut self, now: Mono) {
         self.arm(now);
         let Some(ring) = self.ring.filter(|_| self.connected && !self.blocked) else { return };
         for _ in 0..self.rng.range(1, 4) {
@@ -104,7 +103,7 @@ impl Chatter {
     }
 }
 
-/// The ring that a message of a client of this kind was meant for.
+/// The ring that a message names, or `None` for a keeper's message.
 fn meant_for(bytes: &[u8]) -> Option<RingId> {
     let mut r = Reader::new(bytes);
     let ours = r.u8("a mark").ok()? == MARK;
@@ -143,7 +142,7 @@ impl Core for Chatter {
         self.last_timer = timer;
         match timer {
             Some(Timer::Reconnect) => self.connect(),
-            Some(Timer::Speak) => self.speak(now.mono),
+            Some(Timer::Send) => self.send_burst(now.mono),
             None => {}
         }
     }

@@ -1,28 +1,37 @@
-//! The stack of the cluster in miniature: a ring, a keeper, and a client that
-//! keeps the ring busy.
+//! The stack `miniature`: the example cluster's ring daemon and keeper, and a client that keeps the
+//! ring busy.
+
+mod bench;
+pub(super) mod campaign;
+mod chatter;
+mod scenarios;
 
 use std::collections::BTreeMap;
 
-use ::miniature::keeper::{self, Keeper};
-use ::miniature::ring::{self, Ring};
+use miniature::keeper::{self, Keeper};
+use miniature::ring::{self, Ring};
 use sansio::edge::Spawn;
 use sansio::observe::Node;
 
 use crate::Machine;
-use crate::stacks::miniature::chatter::Chatter;
 use crate::engine::machine::Driven;
 use crate::engine::stack::{AgentCall, Boot, Coverage, DaemonSpec, Stack, Verb};
+pub(crate) use bench::bench;
+use chatter::Chatter;
+pub use scenarios::run_scenario;
 
-/// The planted mistakes of the stack.
-pub use ::miniature::MUTANTS;
+/// How long a node without quorum may take to stop its resource: the grace period, twice the
+/// agent's timeout, and a margin.
+const MINORITY_STOP_NS: u64 = 15_000_000_000;
+/// How long before its reply a fence agent may have switched the power: its timeout and a margin.
+const FENCE_WINDOW_NS: u64 = 10_000_000_000;
 
 const AGENT: &str = "/usr/lib/systole/agent";
 const FENCE_AGENT: &str = "/usr/lib/systole/fence";
 
-/// The stack `miniature`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Miniature {
-    /// Mean time between messages of the client in milliseconds; None: no client.
+    /// The mean interval between the client's messages, or `None` for no client.
     pub chatter_ms: Option<u64>,
 }
 

@@ -1,8 +1,9 @@
 //! A controller that tells when it begins to decide, and when it ends.
 
-use crate::{Around, Machine};
 use sansio::edge::{Level, Output};
 use sansio::observe::Event;
+
+use crate::{Around, Machine};
 
 /// What it tells.
 pub(crate) const DECIDES: &str = "decides";

@@ -4,12 +4,12 @@
 
 use std::path::PathBuf;
 
-use crate::{Around, Boot, Machine};
 use sansio::edge::{FileStep, Input, Output};
 use sansio::{Mono, NoJob, Now};
 use schedulerd::Schedulerd;
 
 use crate::stacks::whole::driven;
+use crate::{Around, Boot, Machine};
 
 /// See the module's header.
 pub(crate) struct Inputs {

@@ -27,11 +27,6 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use crate::stacks::corosync::shape::Shape as Ring;
-use crate::stacks::corosync::{CLIENT, Corosync};
-use crate::{
-    AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack, Verb,
-};
 use agents::standard::Places;
 use attrd::Attrs;
 use based::Based;
@@ -48,6 +43,11 @@ use sansio::observe::Node;
 use schedulerd::Schedulerd;
 use schema::Version;
 
+use crate::stacks::corosync::shape::Shape as Ring;
+use crate::stacks::corosync::{CLIENT, Corosync};
+use crate::{
+    AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack, Verb,
+};
 use administrator::Administrator;
 use deciding::Deciding;
 use inputs::Inputs;
@@ -56,10 +56,6 @@ pub use run::run_scenario;
 pub use shape::{Part, Shape};
 use silent::Silent;
 use telling::Telling;
-
-/// With glibc's allocator, a fifth of a campaign's time is spent on allocation.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The daemons of a cluster node, in the order in which they start.
 const DAEMONS: &[DaemonSpec] = &[

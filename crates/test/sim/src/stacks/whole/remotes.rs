@@ -1,9 +1,9 @@
 //! The remote and guest nodes of a cluster, and their part of its configuration.
 
-use crate::RemoteNode;
 use sansio::Rng;
 use sansio::observe::Node;
 
+use crate::RemoteNode;
 use crate::stacks::whole::shape::{monitor, primitive};
 
 /// Remote nodes are numbered from here, and guest nodes from ten more.

@@ -10,9 +10,9 @@ mod stack;
 mod support;
 mod writer;
 
-use crate::{Keep, Outcome};
 use scenario::Scenario;
 
+use crate::{Keep, Outcome};
 use cluster::ScenarioCluster;
 
 /// Runs a scenario, and then all checkers on its trace.

@@ -1,11 +1,11 @@
 //! What a cluster is like: what each node speaks, what is configured, and what must run
 //! when all is well.
 
-use crate::stacks::corosync::shape::Shape as Ring;
 use pcmk_types::FeatureSet;
 use sansio::Rng;
 use sansio::observe::Node;
 
+use crate::stacks::corosync::shape::Shape as Ring;
 use crate::stacks::whole::Remotes;
 
 /// A cluster's configuration.

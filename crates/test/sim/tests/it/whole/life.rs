@@ -1,12 +1,12 @@
 //! Scenario files on simulated clusters, and the DC killed in each of its states.
 
-use std::path::Path;
-
 use sansio::observe::{Event, Node, PowerCause, Step};
 use scenario::Scenario;
 use sim::stacks::whole::campaign::DECIDES;
 use sim::stacks::whole::{RESOURCE, Whole, run_scenario};
 use sim::{Config, Keep, Outcome, World};
+
+use crate::scenario_files;
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -17,9 +17,7 @@ fn seeds() -> std::ops::RangeInclusive<u64> {
 }
 
 fn scenario(name: &str) -> Scenario {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/scenarios");
-    let text = std::fs::read_to_string(folder.join(name)).expect("the file is there");
-    scenario::parse(&text).expect("it is a scenario")
+    scenario_files::read(&scenario_files::directory("").join(name))
 }
 
 fn write_down<'a>(lines: impl Iterator<Item = &'a str>) {
@@ -155,7 +153,7 @@ fn only_the_chosen_nodes_write() {
 #[test]
 fn what_cannot_be_simulated_is_an_error() {
     for (text, expected) in [
-        ("stacks miniature", "only for the stacks miniature"),
+        ("stacks reference", "only for the stacks reference"),
         ("within 5s run n1 true", "line 3 (within 5s run n1 true): simulated nodes cannot run"),
         ("ambush n1 power text", "no log files"),
         ("upgrade n1", "only the current programs"),

@@ -11,8 +11,8 @@ use sansio::observe::{Node, RingId};
 
 use super::MS;
 use crate::engine::ideal::RingEvent;
-use crate::engine::world::{What, World};
 use crate::engine::local::Pid;
+use crate::engine::world::{What, World};
 
 /// The least and the most time that daemons need to agree on a membership.
 const AGREEMENT_NS: (u64, u64) = (2 * MS, 100 * MS);

@@ -3,8 +3,8 @@
 use sansio::observe::Node;
 
 use crate::DiskWeather;
+use crate::campaign::Fault;
 use crate::campaign::draw::{MILLI, Maker, SECOND};
-use crate::campaign::plan::Fault;
 use crate::stacks::cib::DAEMON;
 use crate::stacks::corosync::{CLIENT, DAEMON as RING};
 

@@ -7,19 +7,17 @@ use sansio::Rng;
 use sansio::observe::Node;
 use scenario::Picture;
 
-use super::draw::{Maker, SECOND};
-use super::plan::{Of, Plan};
-use super::{Recovery, Runner, Subject, whole_ring};
+use crate::campaign::draw::{Maker, SECOND};
+use crate::campaign::{AnyShape, Plan, Recovery, Runner, Subject, whole_ring};
 use crate::stacks::cib::CibManager;
 use crate::stacks::cib::shape::Shape;
 use crate::{Stack, World};
-
 use profile::Profile;
 
 /// The CIB manager on the membership daemon.
-pub(super) struct Cib;
+pub(in crate::stacks) struct CibCampaign;
 
-impl Subject for Cib {
+impl Subject for CibCampaign {
     fn name(&self) -> &'static str {
         "cib"
     }
@@ -46,6 +44,10 @@ impl Subject for Cib {
         Box::new(CibManager::new(shape(plan).clone()))
     }
 
+    fn shape(&self, plan: &Plan) -> String {
+        format!("Cib({:?})", plan.shape)
+    }
+
     fn faults(&self) -> &'static [&'static str] {
         FAULTS
     }
@@ -60,7 +62,7 @@ impl Subject for Cib {
     }
 }
 
-impl Recovery for Cib {
+impl Recovery for CibCampaign {
     fn settings(&self, plan: &Plan, settings: &mut scenario::checkers::Settings) {
         settings.watched = true;
         settings.may_restart_lower = settings.votes.keys().copied().collect();
@@ -75,7 +77,9 @@ impl Recovery for Cib {
 
     fn heal(&self, world: &mut World) {
         for node in world.nodes() {
-            world.order(node, crate::stacks::corosync::CLIENT, "quiet").expect("the client is a daemon");
+            world
+                .order(node, crate::stacks::corosync::CLIENT, "quiet")
+                .expect("the client is a daemon");
         }
     }
 
@@ -87,19 +91,16 @@ impl Recovery for Cib {
     fn nudge(&self, world: &mut World) {
         for node in world.nodes() {
             for order in ["quiet", "probe"] {
-                world.order(node, crate::stacks::corosync::CLIENT, order).expect("the client is a daemon");
+                world
+                    .order(node, crate::stacks::corosync::CLIENT, order)
+                    .expect("the client is a daemon");
             }
         }
     }
 }
 
 fn shape(plan: &Plan) -> &Shape {
-    match &plan.of {
-        Of::Cib(shape) => shape,
-        Of::Miniature { .. } | Of::Corosync(_) | Of::Fencer(_) | Of::Other(_) => {
-            unreachable!("a plan of another stack")
-        }
-    }
+    plan.shape.get()
 }
 
 fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
@@ -108,7 +109,11 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let length = rng.range(8, 20) * SECOND;
     let mut maker = Maker {
         nodes: (1..=nodes).map(Node).collect(),
-        daemons: vec![crate::stacks::corosync::DAEMON, crate::stacks::cib::DAEMON, crate::stacks::corosync::CLIENT],
+        daemons: vec![
+            crate::stacks::corosync::DAEMON,
+            crate::stacks::cib::DAEMON,
+            crate::stacks::corosync::CLIENT,
+        ],
         rng,
         faults: Vec::new(),
         length,
@@ -120,7 +125,8 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     Plan {
         seed,
         nodes,
-        of: Of::Cib(Box::new(shape)),
+        subject: &CibCampaign,
+        shape: AnyShape::new(shape),
         local_bound: rng.pick(&bounds).copied().unwrap_or(256),
         shadow: rng.chance(100),
         faults,
@@ -129,7 +135,7 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
 }
 
 /// Mistakes that whole clusters hardly meet, and why; the rules' own tests find
-/// them (`cargo nextest run -p based -p cpg-client`).
+/// them (`cargo nextest run -p based -p messaging`).
 const HARDLY_MET: &[(&str, &str)] = &[
     ("BASED-1/remove", "no client of the campaign writes where it may only read"),
     ("BASED-1/weaken", "every client of the campaign is root"),

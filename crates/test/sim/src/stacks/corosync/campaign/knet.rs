@@ -1,6 +1,6 @@
 //! Campaigns of the membership daemon over knet.
 //!
-//! Half of the seeds add link faults to those of [`Corosync`]. The others have only faults that knet
+//! Half of the seeds add link faults to those of [`CorosyncCampaign`]. The others have only faults that knet
 //! must hide, one at a time, and their membership must never change.
 
 use sansio::Rng;
@@ -9,9 +9,9 @@ use sansio::observe::{Event, Node, Observation};
 use scenario::Picture;
 
 use super::profile::Profile;
-use super::{Corosync, plan_of};
+use super::{CorosyncCampaign, plan_of};
 use crate::campaign::draw::{Draw, MILLI, Maker, SECOND};
-use crate::campaign::{Fault, LinkFault, Of, Plan, Recovery, Runner, Subject};
+use crate::campaign::{Fault, LinkFault, Plan, Recovery, Runner, Subject};
 use crate::stacks::corosync::knet::KnetShape;
 use crate::stacks::corosync::shape::{Shape, configuration};
 use crate::{Stack, World};
@@ -19,9 +19,9 @@ use crate::{Stack, World};
 /// By this time a healthy cluster has formed.
 const FORMED_NS: u64 = 3 * SECOND;
 
-pub(in crate::campaign) struct Knet;
+pub(in crate::stacks) struct KnetCampaign;
 
-impl Subject for Knet {
+impl Subject for KnetCampaign {
     fn name(&self) -> &'static str {
         "knet"
     }
@@ -56,7 +56,11 @@ impl Subject for Knet {
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
-        Corosync.stack(plan)
+        CorosyncCampaign.stack(plan)
+    }
+
+    fn shape(&self, plan: &Plan) -> String {
+        CorosyncCampaign.shape(plan)
     }
 
     fn faults(&self) -> &'static [&'static str] {
@@ -93,9 +97,9 @@ impl Subject for Knet {
     }
 }
 
-impl Recovery for Knet {
+impl Recovery for KnetCampaign {
     fn settings(&self, plan: &Plan, settings: &mut scenario::checkers::Settings) {
-        Corosync.settings(plan, settings);
+        CorosyncCampaign.settings(plan, settings);
     }
 
     fn judge(
@@ -104,8 +108,8 @@ impl Recovery for Knet {
         seen: &[Observation],
         _: &scenario::checkers::Settings,
     ) -> Option<String> {
-        let Of::Corosync(shape) = &plan.of else { return None };
-        let Shape { knet: Some(KnetShape { must_stay_whole: true, .. }), .. } = **shape else {
+        let Shape { knet: Some(KnetShape { must_stay_whole: true, .. }), .. } = plan.shape.get()
+        else {
             return None;
         };
         let mut views = seen.iter().filter(|seen| matches!(seen.event, Event::View { .. }));
@@ -118,15 +122,15 @@ impl Recovery for Knet {
     }
 
     fn settle_ns(&self, plan: &Plan) -> Option<u64> {
-        Corosync.settle_ns(plan)
+        CorosyncCampaign.settle_ns(plan)
     }
 
     fn converge_ns(&self, plan: &Plan) -> u64 {
-        Corosync.converge_ns(plan)
+        CorosyncCampaign.converge_ns(plan)
     }
 
     fn heal(&self, world: &mut World) {
-        Corosync.heal(world);
+        CorosyncCampaign.heal(world);
     }
 
     fn obstacle(
@@ -136,11 +140,11 @@ impl Recovery for Knet {
         picture: &Picture,
         healed: usize,
     ) -> Option<String> {
-        Corosync.obstacle(plan, world, picture, healed)
+        CorosyncCampaign.obstacle(plan, world, picture, healed)
     }
 
     fn nudge(&self, world: &mut World) {
-        Corosync.nudge(world);
+        CorosyncCampaign.nudge(world);
     }
 }
 

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use sansio::observe::Node;
 
 use crate::DiskWeather;
+use crate::campaign::Fault;
 use crate::campaign::draw::{MILLI, Maker, SECOND};
-use crate::campaign::plan::Fault;
 use crate::stacks::corosync::{DAEMON, shape::configuration};
 
 impl Maker {
@@ -21,7 +21,7 @@ impl Maker {
 
     /// A daemon starts while every write fails. A running daemon writes too seldom for
     /// [`Maker::disk`] to hit it.
-    pub(in crate::campaign) fn start_on_failing_disk(&mut self, at: u64) {
+    pub(in crate::stacks) fn start_on_failing_disk(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::Disk(node, DiskWeather { fail: 1000, ..DiskWeather::default() }));
         self.add(at + MILLI, Fault::KillDaemon(node, DAEMON));
@@ -30,7 +30,7 @@ impl Maker {
     }
 
     /// A disk that does not answer for longer than the daemon waits.
-    pub(in crate::campaign) fn hanging_disk(&mut self, at: u64) {
+    pub(in crate::stacks) fn hanging_disk(&mut self, at: u64) {
         let node = self.node();
         let hung = DiskWeather { latency_ns: (4 * SECOND, 9 * SECOND), ..DiskWeather::default() };
         self.add(at, Fault::Disk(node, hung));
@@ -195,7 +195,7 @@ impl Maker {
     }
 
     /// A cut into two parts for as long as it takes both to find themselves.
-    pub(in crate::campaign) fn long_cut(&mut self, at: u64) {
+    pub(in crate::stacks) fn long_cut(&mut self, at: u64) {
         let sides = self.two_sides();
         self.add(at, Fault::Cut(sides));
         let end = self.later(at, 5_000, 9_000);
@@ -203,7 +203,7 @@ impl Maker {
     }
 
     /// A node stands still for longer than the others wait for it.
-    pub(in crate::campaign) fn long_freeze(&mut self, at: u64) {
+    pub(in crate::stacks) fn long_freeze(&mut self, at: u64) {
         let node = self.node();
         self.add(at, Fault::Freeze(node));
         let end = self.later(at, 1_000, 8_000);

@@ -12,20 +12,19 @@ use sansio::Rng;
 use sansio::observe::{Event, Node};
 use scenario::Picture;
 
-use super::draw::{MILLI, Maker, SECOND};
-use super::plan::{Of, Plan};
-use super::{Recovery, Runner, Subject, whole_ring};
-use crate::stacks::corosync::Corosync as Stacked;
+use super::{CLIENT, Corosync, DAEMON};
+use crate::campaign::draw::{MILLI, Maker, SECOND};
+use crate::campaign::{AnyShape, Fault, Plan, Recovery, Runner, Subject, Timed, whole_ring};
 use crate::stacks::corosync::shape::{Shape, configuration};
 use crate::{Stack, World};
 
-pub(super) use knet::Knet;
+pub(in crate::stacks) use knet::KnetCampaign;
 use profile::Profile;
 
 /// The membership daemon with all its services.
-pub(super) struct Corosync;
+pub(in crate::stacks) struct CorosyncCampaign;
 
-impl Subject for Corosync {
+impl Subject for CorosyncCampaign {
     fn name(&self) -> &'static str {
         "corosync"
     }
@@ -49,11 +48,11 @@ impl Subject for Corosync {
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
-        let shape = match &plan.of {
-            Of::Corosync(shape) => (**shape).clone(),
-            Of::Miniature { .. } | Of::Cib(_) | Of::Fencer(_) | Of::Other(_) => Shape::plain(),
-        };
-        Box::new(Stacked { shape })
+        Box::new(Corosync { shape: plan.shape.get::<Shape>().clone() })
+    }
+
+    fn shape(&self, plan: &Plan) -> String {
+        format!("Corosync({:?})", plan.shape)
     }
 
     fn faults(&self) -> &'static [&'static str] {
@@ -69,9 +68,9 @@ impl Subject for Corosync {
     }
 }
 
-impl Recovery for Corosync {
+impl Recovery for CorosyncCampaign {
     fn settings(&self, plan: &Plan, settings: &mut scenario::checkers::Settings) {
-        let Of::Corosync(shape) = &plan.of else { return };
+        let shape: &Shape = plan.shape.get();
         settings.votes.extend(shape.votes.iter().map(|(node, votes)| (*node, *votes)));
         let total: u32 = settings.votes.values().sum();
         // A node that is not listed any more has no vote.
@@ -91,7 +90,7 @@ impl Recovery for Corosync {
     /// Detection, agreement with all and then without, a ring and its
     /// synchronization; a node alone may look for others in between.
     fn settle_ns(&self, plan: &Plan) -> Option<u64> {
-        let Of::Corosync(shape) = &plan.of else { return None };
+        let shape: &Shape = plan.shape.get();
         Some(3 * u64::from(shape.token_ms + shape.consensus_ms()) * MILLI + SECOND)
     }
 
@@ -137,7 +136,7 @@ impl Recovery for Corosync {
 
     fn nudge(&self, world: &mut World) {
         for node in world.nodes() {
-            world.order(node, crate::stacks::corosync::CLIENT, "speak").expect("the client is a daemon");
+            world.order(node, CLIENT, "speak").expect("the client is a daemon");
         }
     }
 }
@@ -145,8 +144,8 @@ impl Recovery for Corosync {
 /// Whether an option of the table in docs/spec/quorum.md lets two partitions act.
 fn may_split(plan: &Plan, shape: &Shape) -> bool {
     let waits = shape.has("wait_for_all: 1");
-    let ordered = |timed: &super::Timed| match &timed.fault {
-        super::Fault::Order(_, order) => order.starts_with("expected"),
+    let ordered = |timed: &Timed| match &timed.fault {
+        Fault::Order(_, order) => order.starts_with("expected"),
         _ => false,
     };
     shape.has("two_node: 1")
@@ -166,15 +165,14 @@ fn waits(plan: &Plan, shape: &Shape) -> bool {
 
 /// Whether some configuration lists one node less.
 fn leaves_out(plan: &Plan) -> bool {
-    let is_shorter = |timed: &super::Timed| {
-        matches!(timed.fault, super::Fault::Configure(_, configuration::WITHOUT_LAST))
-    };
+    let is_shorter =
+        |timed: &Timed| matches!(timed.fault, Fault::Configure(_, configuration::WITHOUT_LAST));
     plan.faults.iter().any(is_shorter)
 }
 
 fn may_be_ordered(plan: &Plan) -> bool {
     plan.faults.iter().any(|timed| match &timed.fault {
-        super::Fault::Order(_, order) => order.starts_with("expected"),
+        Fault::Order(_, order) => order.starts_with("expected"),
         _ => false,
     })
 }
@@ -195,7 +193,7 @@ fn plan_of(
     let length = rng.range(10, 30) * SECOND;
     let mut maker = Maker {
         nodes: (1..=nodes).map(Node).collect(),
-        daemons: vec![crate::stacks::corosync::DAEMON, crate::stacks::corosync::CLIENT],
+        daemons: vec![DAEMON, CLIENT],
         rng,
         faults: Vec::new(),
         length,
@@ -211,7 +209,8 @@ fn plan_of(
     Plan {
         seed,
         nodes,
-        of: Of::Corosync(Box::new(shape)),
+        subject: if shape.knet.is_some() { &KnetCampaign } else { &CorosyncCampaign },
+        shape: AnyShape::new(shape),
         local_bound: rng.pick(&bounds).copied().unwrap_or(128),
         shadow: rng.chance(100),
         faults,

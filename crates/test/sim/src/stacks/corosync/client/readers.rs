@@ -7,7 +7,7 @@ use sansio::observe::Node;
 use sansio::wire::Writer;
 
 use super::{Body, Lines};
-use crate::stacks::corosync::CFG_RELOAD;
+use crate::engine::CFG_RELOAD;
 
 const TRACK_CHANGES: u32 = 2;
 

@@ -1,12 +1,12 @@
 //! Full, read-only and slow disks: the nodes that have them stay in the cluster while a peer
 //! with a healthy disk is lost and returns.
 
-use crate::DiskWeather;
-use crate::campaign::{Fault, Maker, Plan};
 use sansio::observe::{Event, Node, Observation, PowerCause};
 use scenario::checkers::Settings;
 
 use super::menu::SECOND;
+use crate::DiskWeather;
+use crate::campaign::{Fault, Maker, Plan};
 
 /// By then the cluster has formed and started its resources.
 const FORMED: u64 = 8 * SECOND;

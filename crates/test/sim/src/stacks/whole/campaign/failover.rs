@@ -4,11 +4,6 @@
 
 mod trial;
 
-use crate::campaign::{Maker, Of, Plan, RSC, Recovery, Runner, Subject};
-use crate::stacks::corosync::Corosync;
-use crate::stacks::corosync::knet::KnetShape;
-use crate::stacks::corosync::shape::Shape as Ring;
-use crate::{Stack, World};
 use sansio::Rng;
 use sansio::observe::{Event, Node, Observation};
 use scenario::Picture;
@@ -17,7 +12,12 @@ use scenario::checkers::Settings;
 use self::trial::{BEGIN_NS, TOKEN_MS, Trial};
 use super::menu::SECOND;
 use super::{CONVERGE_NS, Cluster, dc, disunion, homeless, size_and_rest};
+use crate::campaign::{AnyShape, Maker, Plan, RSC, Recovery, Runner, Subject};
+use crate::stacks::corosync::Corosync;
+use crate::stacks::corosync::knet::KnetShape;
+use crate::stacks::corosync::shape::Shape as Ring;
 use crate::stacks::whole::{Shape, Whole};
+use crate::{Stack, World};
 
 /// Clusters with power fencing, in which one node fails or only seems to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,11 +43,12 @@ impl Subject for Failover {
         Trial::of(seed).draw(&mut maker);
         let mut faults = maker.faults;
         faults.sort_by_key(|timed| timed.at);
-        let of = Of::Other(if *self == Self::Fast { &Self::Fast } else { &Self::Usual });
+        let subject = if *self == Self::Fast { &Self::Fast } else { &Self::Usual };
         Plan {
             seed,
             nodes,
-            of,
+            subject,
+            shape: AnyShape::default(),
             local_bound: 256,
             shadow: false,
             faults,

@@ -3,10 +3,9 @@
 //! Most mistakes of the controller are not here: in a whole cluster another rule makes up for
 //! them, or they need several faults at once. The tests of their cores find every one.
 
-use crate::campaign::{Draw, Maker, Plan};
-
 use super::menu::SECOND;
 use super::moments;
+use crate::campaign::{Draw, Maker, Plan};
 use crate::stacks::whole::{Part, Shape};
 
 /// A mutant, the clusters in which it matters, and what must happen to them.

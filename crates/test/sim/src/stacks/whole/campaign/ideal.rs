@@ -2,10 +2,9 @@
 
 use std::sync::LazyLock;
 
-use crate::Stack;
-use crate::campaign::{Of, Plan, Runner, Subject};
-
 use super::Cluster;
+use crate::Stack;
+use crate::campaign::{Plan, Runner, Subject};
 
 /// The stack `whole-ideal`.
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +30,7 @@ impl Subject for IdealCluster {
     }
 
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
-        Plan { of: Of::Other(&Self), ..Cluster.plan(seed, nodes) }
+        Plan { subject: &Self, ..Cluster.plan(seed, nodes) }
     }
 
     fn runner(&self) -> Runner<'_> {
@@ -65,6 +64,6 @@ impl Subject for IdealCluster {
     }
 
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
-        Plan { of: Of::Other(&Self), ..Cluster.hunting_plan(mutant, seed) }
+        Plan { subject: &Self, ..Cluster.hunting_plan(mutant, seed) }
     }
 }

@@ -1,10 +1,10 @@
 //! A lost node rejoins before it is fenced, and then does not answer the DC's join offer
 //! [CTRL-17]. Random faults produce this less than once in a thousand seeds.
 
-use crate::campaign::{Fault, Maker};
 use sansio::observe::Node;
 
 use super::menu::SECOND;
+use crate::campaign::{Fault, Maker};
 
 const FENCER: &str = "pacemaker-fenced";
 const COROSYNC: &str = "corosync";

@@ -1,11 +1,11 @@
 //! What can happen to a cluster of the whole resource manager.
 
-use crate::Weather;
-use crate::campaign::{Draw, Fault, Loss, Maker, RSC};
 use sansio::Rng;
 use scenario::PowerMode;
 
 use super::moments;
+use crate::Weather;
+use crate::campaign::{Draw, Fault, Loss, Maker, RSC};
 use crate::stacks::whole::{CONTROLLER, Part, Shape};
 
 pub(super) const SECOND: u64 = 1_000_000_000;

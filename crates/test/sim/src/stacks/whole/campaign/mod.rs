@@ -12,17 +12,17 @@ mod moments;
 mod remote;
 mod routine;
 
-use crate::campaign::{self, Fault, Maker, Of, Plan, RSC, Recovery, Runner, Subject, Subjects};
-use crate::stacks::corosync::shape::Shape as Ring;
-use crate::stacks::corosync::{CLIENT, Corosync};
-use crate::{Stack, World};
 use sansio::Rng;
 use sansio::observe::{Node, Observation};
 use scenario::Picture;
 use scenario::checkers::Settings;
 
+use crate::campaign::{AnyShape, Fault, Maker, Plan, RSC, Recovery, Runner, Subject};
+use crate::stacks::corosync::shape::Shape as Ring;
+use crate::stacks::corosync::{CLIENT, Corosync};
 use crate::stacks::whole::telling::Telling;
 use crate::stacks::whole::{CONTROLLER, DAEMONS, Shape, Whole};
+use crate::{Stack, World};
 
 pub use crate::stacks::whole::generated::Generated;
 pub use failover::Failover;
@@ -30,22 +30,6 @@ pub use ideal::IdealCluster;
 pub use menu::DECIDES;
 use menu::SECOND;
 pub use remote::RemoteCluster;
-
-/// All that can be simulated.
-pub const SUBJECTS: Subjects = &[
-    campaign::SUBJECTS[0],
-    campaign::SUBJECTS[1],
-    campaign::SUBJECTS[2],
-    campaign::SUBJECTS[3],
-    campaign::SUBJECTS[4],
-    &Cluster,
-    &IdealCluster,
-    &RemoteCluster,
-    &Failover::Fast,
-    &Failover::Usual,
-    &Generated::Random,
-    &Generated::Sweep,
-];
 
 /// Clusters of the whole resource manager.
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +79,8 @@ fn plan(seed: u64, nodes: Option<u32>, draw: impl Fn(&mut Maker, &Shape)) -> Pla
     let Maker { mut faults, length, .. } = maker;
     faults.sort_by_key(|timed| timed.at);
     let (local_bound, heal_at) = (256, length + SECOND);
-    Plan { seed, nodes, of: Of::Other(&Cluster), local_bound, shadow: false, faults, heal_at }
+    let shape = AnyShape::default();
+    Plan { seed, nodes, subject: &Cluster, shape, local_bound, shadow: false, faults, heal_at }
 }
 
 impl Subject for Cluster {

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::{Draw, Fault, Loss, Maker, RSC};
 use sansio::observe::Node;
 use scenario::PowerMode;
 
 use super::menu::{QUICK_AGENT, SECOND};
+use crate::campaign::{Draw, Fault, Loss, Maker, RSC};
 use crate::stacks::whole::CONTROLLER;
 
 pub(super) const ALL: &[Draw] = &[

@@ -1,9 +1,9 @@
 //! What administrators do to a healthy cluster costs no node its power.
 
-use crate::campaign::{Fault, HostFault, Plan};
 use sansio::observe::{Event, Node, Observation, PowerCause};
 
 use super::menu::SECOND;
+use crate::campaign::{Fault, HostFault, Plan};
 
 /// By then a cluster has formed; who leaves before is fenced as one that was never seen.
 pub(super) const FORMED_NS: u64 = 3 * SECOND;

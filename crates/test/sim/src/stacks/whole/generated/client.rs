@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use crate::Machine;
 use messaging::ipc::Flags;
 use sansio::edge::{Conn, Input, Output};
 use sansio::{JobId, Mono, NoJob, Now};
 
+use crate::Machine;
 use crate::stacks::whole::codec;
 
 /// A tool stays connected for this long, so that the daemon can reply.

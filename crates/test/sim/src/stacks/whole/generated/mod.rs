@@ -27,10 +27,9 @@ mod xml;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::campaign::{
-    Explanation, Failure, Of, Plan, Run, Runner, SHRINK_RUNS, Subject, panic_text,
+    AnyShape, Explanation, Failure, Plan, Run, Runner, SHRINK_RUNS, Subject, panic_text,
 };
 use crate::{Keep, Stack};
-
 use case::Case;
 use driver::Driver;
 
@@ -91,9 +90,18 @@ impl Subject for Generated {
     }
 
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
-        let of = Of::Other(if *self == Self::Random { &Self::Random } else { &Self::Sweep });
+        let subject = if *self == Self::Random { &Self::Random } else { &Self::Sweep };
         let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
-        Plan { seed, nodes, of, local_bound: 0, shadow: false, faults: Vec::new(), heal_at: 0 }
+        Plan {
+            seed,
+            nodes,
+            subject,
+            shape: AnyShape::default(),
+            local_bound: 0,
+            shadow: false,
+            faults: Vec::new(),
+            heal_at: 0,
+        }
     }
 
     fn runner(&self) -> Runner<'_> {

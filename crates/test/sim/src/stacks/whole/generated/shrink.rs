@@ -2,11 +2,10 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::Keep;
-
 use super::case::{Case, Trigger};
 use super::config::{Fencing, Member, NodeKind, Options};
 use super::driver::Driver;
+use crate::Keep;
 
 /// Applies simplification number `index`, or returns `None` if there are not that many.
 type Pass = fn(&mut Case, usize) -> Option<()>;

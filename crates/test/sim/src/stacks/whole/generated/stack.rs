@@ -5,9 +5,6 @@ use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::stacks::corosync::shape::Shape as Ring;
-use crate::stacks::corosync::{CLIENT, Corosync, DAEMON as COROSYNC};
-use crate::{AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack};
 use attrd::Attrs;
 use execd::remoted::Remoted;
 use pcmk_types::FeatureSet;
@@ -19,8 +16,11 @@ use super::client::Client;
 use super::config::{Config, NodeKind, SECOND};
 use super::tap::{Process, Tap, Tapped};
 use super::xml;
+use crate::stacks::corosync::shape::Shape as Ring;
+use crate::stacks::corosync::{CLIENT, Corosync, DAEMON as COROSYNC};
 use crate::stacks::whole::remotes::is_remote;
 use crate::stacks::whole::{CONTROLLER, DAEMONS, REMOTED, REMOTED_SPEC, Whole, driven};
+use crate::{AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack};
 
 pub(super) const BASED: &str = "pacemaker-based";
 pub(super) const FENCER: &str = "pacemaker-fenced";

@@ -2,7 +2,6 @@
 
 use std::sync::LazyLock;
 
-use crate::Keep;
 use pcmk_types::ocf;
 use pcmk_types::score::INFINITY;
 use sansio::observe::Node;
@@ -14,6 +13,7 @@ use super::config::{
 };
 use super::driver::Driver;
 use super::stack::KILLABLE;
+use crate::Keep;
 
 /// This node is stopped before the operation, so that it can join during it.
 const SPARE: Node = Node(5);

@@ -4,7 +4,6 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use crate::{Around, Machine};
 use ha_xml::Document;
 use pcmk_proto::fencer::{Incoming, NOTIFY_FENCE};
 use sansio::edge::{Channel, Child, Frame, Input, Output, Spawn};
@@ -14,6 +13,7 @@ use sansio::{NoJob, Now};
 use super::stack::{FENCER, Shared};
 use super::upstream_peer;
 use crate::stacks::whole::{CONTROLLER, codec};
+use crate::{Around, Machine};
 
 /// One incarnation of a daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -137,7 +137,9 @@ impl Truth {
     }
 
     pub(super) fn has_suspect_remote(&self) -> bool {
-        self.nodes.iter().any(|(id, node)| crate::stacks::whole::remotes::is_remote(*id) && node.is_suspect)
+        self.nodes
+            .iter()
+            .any(|(id, node)| crate::stacks::whole::remotes::is_remote(*id) && node.is_suspect)
     }
 
     pub(super) fn record_failure(&mut self, failure: Failure) {
@@ -160,8 +162,8 @@ impl Truth {
         let here = self.instances.iter().filter(|(id, _)| id.node == node);
         self.left_behind.extend(here.map(|(_, it)| it.rsc.clone()));
         for (id, state) in &mut self.nodes {
-            let may_be_hosted =
-                crate::stacks::whole::remotes::is_remote(*id) && !crate::stacks::whole::remotes::is_remote(node);
+            let may_be_hosted = crate::stacks::whole::remotes::is_remote(*id)
+                && !crate::stacks::whole::remotes::is_remote(node);
             if *id == node || may_be_hosted {
                 (state.is_suspect, state.may_have_lost_results) = (true, true);
                 self.has_disturbed_remote |= crate::stacks::whole::remotes::is_remote(*id);

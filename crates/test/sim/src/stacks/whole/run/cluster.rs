@@ -3,8 +3,6 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
-use crate::{Config, Keep, Outcome, Sim, World};
 use sansio::observe::{Node, Observation};
 use scenario::checkers::Settings;
 use scenario::{Action, Cluster, Fencing, NodeSet, Report, Scenario, StepKind};
@@ -12,6 +10,8 @@ use scenario::{Action, Cluster, Fencing, NodeSet, Report, Scenario, StepKind};
 use super::corosync::CorosyncConf;
 use super::stack::{CIB_MANAGER, ScenarioStack};
 use super::support::planted_resource;
+use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
+use crate::{Config, Keep, Outcome, Sim, World};
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// The world kills a daemon that has not stopped after a minute, which would hide a hung shutdown.
@@ -34,7 +34,7 @@ impl ScenarioCluster {
         let (corosync, writers) = (Rc::clone(&stack.corosync), Rc::clone(&stack.writers));
         let resource = planted_resource(scenario).unwrap_or_default();
         let config = Config { keep, ..Config::new(seed, scenario.nodes, resource) };
-        let sim = Sim::of(World::new(config, Box::new(stack)));
+        let sim = Sim::new(World::new(config, Box::new(stack)));
         Ok(Self { sim, settings: settings(scenario, &corosync), corosync, writers })
     }
 

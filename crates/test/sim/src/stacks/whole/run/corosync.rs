@@ -4,12 +4,13 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use crate::{Around, Boot, Driven, Machine};
 use corosync_conf::{Files, Host, Interface};
 use membership::{Membership, Reading, Setup};
 use sansio::edge::Output;
 use sansio::observe::Node;
 use scenario::{NodeSet, Scenario};
+
+use crate::{Around, Boot, Driven, Machine};
 
 const MULTICAST_GROUP: Ipv4Addr = Ipv4Addr::new(239, 255, 0, 1);
 

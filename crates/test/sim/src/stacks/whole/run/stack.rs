@@ -3,8 +3,6 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
-use crate::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Machine, Stack};
 use sansio::edge::Spawn;
 use sansio::observe::Node;
 use scenario::{Action, NodeSet, Scenario, StepKind};
@@ -12,7 +10,9 @@ use scenario::{Action, NodeSet, Scenario, StepKind};
 use super::corosync::CorosyncConf;
 use super::initial_cib;
 use super::writer::CibWriter;
+use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
 use crate::stacks::whole::Whole;
+use crate::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Machine, Stack};
 
 pub(super) const CIB_MANAGER: &str = "pacemaker-based";
 const WRITER: &str = "cib-writer";

@@ -8,7 +8,6 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::{Boot, Machine};
 use cib::{CallOptions, Operation};
 use ha_xml::NodeRef;
 use pcmk_proto::cib::session::{Call, Event as SessionEvent, Routed, Session};
@@ -16,6 +15,8 @@ use sansio::edge::{Input, Output};
 use sansio::observe::{Event, Node, Step};
 use sansio::{JobId, Mono, NoJob, Now};
 use scenario::NodeSet;
+
+use crate::{Boot, Machine};
 
 const INTERVAL: Duration = Duration::from_millis(400);
 const PROPERTY_PREFIX: &str = "writes-of-";

@@ -1,10 +1,10 @@
 //! What happens in a seed of the failover campaigns, and when it may cause an eviction.
 
-use crate::Weather;
-use crate::campaign::{Fault, Maker};
 use sansio::edge::Link;
 use sansio::observe::Node;
 
+use crate::Weather;
+use crate::campaign::{Fault, Maker};
 use crate::stacks::whole::campaign::menu::SECOND;
 
 pub(super) const TOKEN_MS: u32 = 1000;

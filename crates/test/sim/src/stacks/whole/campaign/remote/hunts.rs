@@ -3,11 +3,11 @@
 //! The other mutants need rarer combinations of faults, or concern ACLs, sbd and schemas, which
 //! are not simulated. The tests of the cores detect all of them.
 
-use crate::campaign::{Fault, Maker};
 use sansio::observe::Node;
 
 use super::menu::{self, RemoteDraw};
 use super::{CONNECTED_NS, moments};
+use crate::campaign::{Fault, Maker};
 use crate::stacks::whole::campaign::menu::SECOND;
 
 const HUNTS: &[(&str, RemoteDraw)] = &[

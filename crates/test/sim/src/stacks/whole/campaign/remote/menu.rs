@@ -1,10 +1,10 @@
 //! Faults on remote and guest nodes, and on the cluster nodes that host their connections.
 
-use crate::campaign::{Draw, Fault, HostFault, Maker};
 use sansio::observe::Node;
 use scenario::PowerMode;
 
 use super::CONNECTED_NS;
+use crate::campaign::{Draw, Fault, HostFault, Maker};
 use crate::stacks::whole::campaign::menu::{self, QUICK_AGENT, SECOND};
 use crate::stacks::whole::remotes::{container, service};
 use crate::stacks::whole::{CONTROLLER, REMOTED, Shape};

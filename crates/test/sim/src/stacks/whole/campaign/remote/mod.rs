@@ -5,9 +5,6 @@ mod hunts;
 mod menu;
 mod moments;
 
-use crate::campaign::{Of, Plan, RSC, Recovery, Runner, Subject};
-use crate::stacks::corosync::CLIENT;
-use crate::{Stack, World};
 use sansio::Rng;
 use sansio::observe::{Node, Observation};
 use scenario::Picture;
@@ -15,8 +12,11 @@ use scenario::checkers::Settings;
 
 use super::menu::SECOND;
 use super::{Cluster, dc, homeless, routine};
+use crate::campaign::{Plan, RSC, Recovery, Runner, Subject};
+use crate::stacks::corosync::CLIENT;
 use crate::stacks::whole::Whole;
 use crate::stacks::whole::remotes::{self, Remotes};
+use crate::{Stack, World};
 
 /// Clusters of the whole resource manager with remote and guest nodes.
 #[derive(Clone, Copy, Debug)]
@@ -46,7 +46,7 @@ impl Subject for RemoteCluster {
             maker.length = 60 * SECOND;
             draw(maker, remote, CONNECTED_NS);
         });
-        Plan { of: Of::Other(&RemoteCluster), ..plan }
+        Plan { subject: &RemoteCluster, ..plan }
     }
 
     fn runner(&self) -> Runner<'_> {
@@ -76,7 +76,7 @@ impl Subject for RemoteCluster {
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
         let remote = remotes(seed).nodes()[0];
         let plan = super::plan(seed, None, |maker, _| hunts::draw(maker, mutant, remote));
-        Plan { of: Of::Other(&RemoteCluster), ..plan }
+        Plan { subject: &RemoteCluster, ..plan }
     }
 }
 

@@ -1,9 +1,9 @@
 //! Combinations of faults around a remote node that random plans seldom produce.
 
-use crate::campaign::{Fault, HostFault, Loss, Maker};
 use sansio::observe::Node;
 
 use super::menu::RemoteDraw;
+use crate::campaign::{Fault, HostFault, Loss, Maker};
 use crate::stacks::whole::CONTROLLER;
 use crate::stacks::whole::campaign::menu::{QUICK_AGENT, SECOND};
 use crate::stacks::whole::remotes::service;

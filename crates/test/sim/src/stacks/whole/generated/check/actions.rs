@@ -11,7 +11,10 @@ use crate::stacks::whole::generated::truth::Truth;
 type Check = fn(&Truth, Member<'_>, &Call) -> Option<String>;
 
 /// An action is wrong only if it is wrong in every configuration that may have planned it.
-pub(in crate::stacks::whole::generated) fn before_action(truth: &Truth, call: &Call) -> Vec<Violation> {
+pub(in crate::stacks::whole::generated) fn before_action(
+    truth: &Truth,
+    call: &Call,
+) -> Vec<Violation> {
     let checks: &[(Checker, Check)] = match call.verb {
         Verb::Start => &[(Checker::InstanceCount, count), (Checker::Unfencing, unfencing)],
         Verb::Promote => &[(Checker::PromotionCount, count)],

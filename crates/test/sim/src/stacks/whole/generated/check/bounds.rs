@@ -50,7 +50,10 @@ pub(in crate::stacks::whole::generated) fn fencing_ns(config: &Config) -> u64 {
 }
 
 /// How long something may be wrong while no agent works and no fencing is pending.
-pub(in crate::stacks::whole::generated) fn reaction_ns(truth: &Truth, violation: &Violation) -> u64 {
+pub(in crate::stacks::whole::generated) fn reaction_ns(
+    truth: &Truth,
+    violation: &Violation,
+) -> u64 {
     longest(truth, |config| {
         let ops = config.members().flat_map(|member| &member.primitive.ops);
         let mut bound = PROTOCOL_NS + MONITOR_MS * MILLI + config.time_ns(&DC_DEADTIME);

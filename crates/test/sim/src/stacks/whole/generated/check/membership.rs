@@ -1,8 +1,7 @@
 //! Checks that the nodes of a settled cluster have joined or stopped, and share one CIB.
 
-use crate::World;
-
 use super::{Checker, Partition, Status, Violation};
+use crate::World;
 use crate::stacks::whole::generated::truth::Truth;
 use crate::stacks::whole::remotes::is_remote;
 

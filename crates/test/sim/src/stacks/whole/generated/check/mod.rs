@@ -14,11 +14,11 @@ mod status;
 
 use std::collections::BTreeSet;
 
-use crate::World;
 use sansio::observe::Node;
 
 use super::config::Config;
 use super::truth::Truth;
+use crate::World;
 use crate::stacks::whole::remotes::is_remote;
 
 pub(super) use actions::{before_action, fencing_result};

@@ -1,12 +1,12 @@
 //! Checks the answer of `crm_simulate --live-check`: while the DC is idle, it must predict no
 //! action. The scheduler is the subject of this check, and no other checker uses it.
 
-use crate::World;
 use pcmk_types::Task;
 use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 
 use super::{Checker, Partition, Violation};
+use crate::World;
 
 pub(super) fn check(partition: &Partition<'_>, world: &World) -> Option<Violation> {
     let clock = world.clock(partition.dc);

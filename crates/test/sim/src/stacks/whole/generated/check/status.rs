@@ -1,17 +1,19 @@
 //! Reads what a node's CIB claims about the cluster.
 
-use crate::World;
 use based::Based;
 use ha_xml::NodeRef;
 use pcmk_types::ocf;
 use sansio::observe::Node;
 
+use crate::World;
 use crate::stacks::whole::generated::config::{Role, Verb};
 use crate::stacks::whole::generated::xml::VERSION_PROPERTY;
 use crate::stacks::whole::remotes::is_remote;
 
 #[derive(Clone, Copy)]
-pub(in crate::stacks::whole::generated) struct Status<'a>(pub(in crate::stacks::whole::generated) NodeRef<'a>);
+pub(in crate::stacks::whole::generated) struct Status<'a>(
+    pub(in crate::stacks::whole::generated) NodeRef<'a>,
+);
 
 fn number(entry: NodeRef<'_>, name: &str) -> i32 {
     entry.attr(name).and_then(|it| it.parse().ok()).unwrap_or(-1)
@@ -55,7 +57,9 @@ impl<'a> Status<'a> {
         self.0
     }
 
-    pub(in crate::stacks::whole::generated) fn properties(self) -> impl Iterator<Item = NodeRef<'a>> {
+    pub(in crate::stacks::whole::generated) fn properties(
+        self,
+    ) -> impl Iterator<Item = NodeRef<'a>> {
         elements(Some(self.0), &["configuration", "crm_config", "cluster_property_set"])
     }
 
@@ -94,7 +98,11 @@ impl<'a> Status<'a> {
         pairs.filter_map(|it| it.attr("name").zip(it.attr("value")))
     }
 
-    pub(in crate::stacks::whole::generated) fn attribute(self, node: Node, name: &str) -> Option<&'a str> {
+    pub(in crate::stacks::whole::generated) fn attribute(
+        self,
+        node: Node,
+        name: &str,
+    ) -> Option<&'a str> {
         self.attributes(node).find(|(other, _)| *other == name).map(|(_, value)| value)
     }
 
@@ -134,7 +142,10 @@ impl<'a> Status<'a> {
     }
 
     /// The history IDs of the resources with a failed action or a fail count on a node.
-    pub(in crate::stacks::whole::generated) fn failed(self, node: Node) -> impl Iterator<Item = &'a str> {
+    pub(in crate::stacks::whole::generated) fn failed(
+        self,
+        node: Node,
+    ) -> impl Iterator<Item = &'a str> {
         let failed = self.all_histories(node).filter(|it| it.elements().any(is_failure));
         let counted = self
             .attributes(node)

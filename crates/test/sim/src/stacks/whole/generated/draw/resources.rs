@@ -2,7 +2,9 @@
 
 use super::Generator;
 use super::tables::{self, Choice};
-use crate::stacks::whole::generated::config::{NodeKind, Op, Options, Primitive, Resource, Verb, options};
+use crate::stacks::whole::generated::config::{
+    NodeKind, Op, Options, Primitive, Resource, Verb, options,
+};
 
 pub(super) const MAX_PRIMITIVES: usize = 40;
 

@@ -19,7 +19,12 @@ const KINDS: &[Draw] = &[
     |it| vec![it.lose_node()],
     |it| vec![it.lose_node()],
     |it| vec![Action::Kill(it.target(), it.pick(&KILLABLE))],
-    |it| vec![Action::Kill(it.target(), it.pick(&[crate::stacks::whole::CONTROLLER, "pacemaker-execd"]))],
+    |it| {
+        vec![Action::Kill(
+            it.target(),
+            it.pick(&[crate::stacks::whole::CONTROLLER, "pacemaker-execd"]),
+        )]
+    },
     |it| vec![Action::PauseMs(it.target(), it.pick(&KILLABLE), it.rng.range(100, 12_000))],
     |it| vec![Action::Crash(it.which(), ocf::NOT_RUNNING)],
     |it| vec![Action::Crash(it.which(), it.exit_code())],

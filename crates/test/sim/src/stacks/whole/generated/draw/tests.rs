@@ -17,7 +17,7 @@ const NOT_GENERATED: &[(&str, &str)] = &[
 ];
 
 const SCHEMA: &str =
-    include_str!("../../../../../../core/pacemaker/schema/src/description/cib.schema");
+    include_str!("../../../../../../../core/pacemaker/schema/src/description/cib.schema");
 
 fn configs(count: u64) -> impl Iterator<Item = Config> {
     (1..=count).map(|seed| case(seed, node_count(seed)).config)

@@ -30,7 +30,9 @@ impl Driver {
 
     pub(super) fn run_tool(&mut self, node: Node, service: &str, requests: &[String]) {
         let order = client::order(service, requests);
-        self.world.order(node, crate::stacks::corosync::CLIENT, &order).expect("the stack has a client");
+        self.world
+            .order(node, crate::stacks::corosync::CLIENT, &order)
+            .expect("the stack has a client");
     }
 
     pub(super) fn call_cib(&mut self, node: Node, tool: &str, call: Call<'_>) {

@@ -10,7 +10,9 @@ use super::{Driver, Timer, Work};
 use crate::stacks::whole::generated::case::Trait;
 use crate::stacks::whole::generated::check::{self, Status, bounds};
 use crate::stacks::whole::generated::config::{MILLI, Role, Verb};
-use crate::stacks::whole::generated::service::{Call, Health, Instance, InstanceId, means_inactive};
+use crate::stacks::whole::generated::service::{
+    Call, Health, Instance, InstanceId, means_inactive,
+};
 use crate::stacks::whole::generated::truth::Failure;
 
 pub(super) const METADATA: &str = "<resource-agent name='Service'><version>1.1</version>\
@@ -222,7 +224,9 @@ impl Driver {
             // A node whose link has just returned is not a member of the same cluster yet.
             let ring = &self.truth.nodes[&call.id.node].ring;
             let is_peer = |node| {
-                ring.is_empty() || crate::stacks::whole::remotes::is_remote(node) || ring.contains(&node)
+                ring.is_empty()
+                    || crate::stacks::whole::remotes::is_remote(node)
+                    || ring.contains(&node)
             };
             let peers = self.truth.instances.iter_mut().filter(|(id, it)| {
                 it.rsc == call.rsc

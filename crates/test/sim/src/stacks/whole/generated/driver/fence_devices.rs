@@ -130,7 +130,9 @@ impl Driver {
         let since = *self.devices.unanswered.entry(target).or_insert(self.truth.now);
         self.devices.latest_request.insert(target, self.truth.now);
         self.devices.requested_at.insert(target, since);
-        let host = crate::stacks::whole::remotes::is_remote(target).then(|| self.host_of(target)).flatten();
+        let host = crate::stacks::whole::remotes::is_remote(target)
+            .then(|| self.host_of(target))
+            .flatten();
         self.report(check::fencing_cause(&self.truth, origin, target, host));
         self.truth.disturb(target);
     }

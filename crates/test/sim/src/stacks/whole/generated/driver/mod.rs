@@ -13,7 +13,6 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::{Keep, World};
 use sansio::Rng;
 use sansio::edge::{Child, ChildEvent, Input, Said, Spawn};
 use sansio::observe::Node;
@@ -25,6 +24,7 @@ use super::service::{Call, InstanceId};
 use super::stack::{GeneratedStack, Shared};
 use super::tap::{Process, Tapped};
 use super::truth::Truth;
+use crate::{Keep, World};
 
 /// The time that a tool needs for an edit.
 const EDIT_NS: u64 = 100 * MILLI;

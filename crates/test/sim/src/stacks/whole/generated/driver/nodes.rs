@@ -1,10 +1,10 @@
 //! The life of a node: its power, its services, pacemakerd's reaction to an exit, and sbd.
 
-use crate::stacks::corosync::DAEMON as COROSYNC;
 use pcmk_types::options::cluster::NO_QUORUM_POLICY;
 use sansio::observe::{Event, Node, Observation, PowerCause};
 
 use super::{Driver, Timer};
+use crate::stacks::corosync::DAEMON as COROSYNC;
 use crate::stacks::whole::generated::case::{Software, Trait, Trigger};
 use crate::stacks::whole::generated::check::{self, Checker, Violation, bounds};
 use crate::stacks::whole::generated::config::{MILLI, NodeKind, Role, SECOND};
