@@ -1,5 +1,5 @@
-//! Executes the steps of scenario files in a world. A stack wraps [`Sim`] to add the steps that only
-//! it supports.
+//! Executes the steps of scenario files in a world. A stack wraps [`Sim`] to add the steps that
+//! only it supports.
 
 use std::collections::BTreeSet;
 

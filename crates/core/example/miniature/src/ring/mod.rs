@@ -44,7 +44,7 @@ pub const SEQUENCE_FILE: &str = "ring-sequence";
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a node may be silent before it counts as lost.
 pub const MEMBER_TIMEOUT: Duration = Duration::from_millis(500);
-/// Gathering lasts several heartbeats, so that nodes learn who can reach them.
+/// Gathering lasts several heartbeats, so that each node learns which peers it can reach.
 const GATHER_TIME: Duration = Duration::from_millis(250);
 /// How long a node waits for the accepts or for the commit.
 const CONSENSUS_TIMEOUT: Duration = Duration::from_millis(400);

@@ -128,7 +128,8 @@ impl World {
         }
     }
 
-    /// Gives `sender` an ICMP "port unreachable" for an address of `target`, as a firewall also can.
+    /// Gives `sender` an ICMP "port unreachable" for an address of `target`, as a firewall also
+    /// can.
     pub fn report_refusal(&mut self, sender: Node, target: Node, link: Link) {
         if let Some(pid) =
             self.socket_owner(sender).filter(|_| self.nodes[&sender].watches_refusals)

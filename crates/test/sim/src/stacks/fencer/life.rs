@@ -377,7 +377,8 @@ impl<'a> Life<'a> {
         }
     }
 
-    /// Requests the fencing that a start waits for, and retries it. Returns the call that succeeded.
+    /// Requests the fencing that a start waits for, and retries it. Returns the call that
+    /// succeeded.
     fn fence_for_start(&mut self, dc: &str, target: &str) -> Option<String> {
         let Some(call) = self.claims.get(dc) else {
             self.wish(dc, target, "reboot");

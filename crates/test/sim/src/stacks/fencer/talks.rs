@@ -512,7 +512,8 @@ fn a_running_agent_does_not_answer_a_later_request() {
     for action in ["on", "off"] {
         let mut room = three();
         room.run(NOTICE);
-        // No operation is pending. The last two requests arrive during the first run, and share the next.
+        // No operation is pending. The last two requests arrive during the first run, and share the
+        // next.
         for client in ["a", "b", "c"] {
             let request = format!(
                 "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='1' st_timeout='20' \

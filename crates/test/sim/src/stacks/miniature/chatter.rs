@@ -1,5 +1,5 @@
-//! A client of the ring daemon that multicasts at random intervals, which exercises message ordering
-//! and local connections more than the keepers do.
+//! A client of the ring daemon that multicasts at random intervals, which exercises message
+//! ordering and local connections more than the keepers do.
 //!
 //! It also checks [MIN-9], which only a client can observe: each message names the ring for which
 //! it was sent, and a receiver panics if it is delivered in another one.

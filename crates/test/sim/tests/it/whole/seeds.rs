@@ -60,8 +60,8 @@ fn a_pending_migration_with_an_old_timestamp_starts_nothing_twice() {
     assert_eq!(campaign(&Cluster, 12_003_500, Extent::Seeds(1), None, |_| {}).failed, []);
 }
 
-/// With `no-quorum-policy=ignore`, two fenced nodes returned in different partitions. Each inherited
-/// a CIB that showed the other as down, and started the resources.
+/// With `no-quorum-policy=ignore`, two fenced nodes returned in different partitions. Each
+/// inherited a CIB that showed the other as down, and started the resources.
 #[test]
 fn two_dcs_without_quorum_do_not_take_each_other_for_down() {
     assert_eq!(campaign(&Cluster, 14_000_116, Extent::Seeds(1), None, |_| {}).failed, []);
@@ -110,15 +110,16 @@ fn a_lost_remote_node_stays_lost_after_its_failure_timeout() {
     assert_eq!(campaign(&RemoteCluster, 11, Extent::Seeds(1), None, |_| {}).failed, []);
 }
 
-/// A connection migrated to a node that had rebooted unnoticed, and its resources counted as running.
+/// A connection migrated to a node that had rebooted unnoticed, and its resources counted as
+/// running.
 #[test]
 fn a_remote_node_that_reboots_before_a_migration_is_probed() {
     assert_eq!(campaign(&RemoteCluster, 78, Extent::Seeds(1), None, |_| {}).failed, []);
 }
 
-/// 80: a join replaced the CIB, which lost a stop on a remote node. 112: a late `shutdown` attribute
-/// prevented the reconnect. 131: a stop went to the old host after a takeover. 144: a guest's
-/// fencing and a remote node's connection waited for each other.
+/// 80: a join replaced the CIB, which lost a stop on a remote node. 112: a late `shutdown`
+/// attribute prevented the reconnect. 131: a stop went to the old host after a takeover. 144: a
+/// guest's fencing and a remote node's connection waited for each other.
 #[test]
 fn remote_nodes_recover_from_joins_shutdowns_and_takeovers() {
     for seed in [80, 112, 131, 144] {

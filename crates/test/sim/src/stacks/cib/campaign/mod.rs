@@ -9,8 +9,9 @@ use scenario::Picture;
 
 use crate::campaign::draw::{Maker, SECOND};
 use crate::campaign::{AnyShape, Plan, Recovery, Runner, Subject, whole_ring};
-use crate::stacks::cib::CibManager;
 use crate::stacks::cib::shape::Shape;
+use crate::stacks::cib::{CibManager, DAEMON};
+use crate::stacks::corosync::{CLIENT, DAEMON as COROSYNC};
 use crate::{Stack, World};
 use profile::Profile;
 
@@ -77,9 +78,7 @@ impl Recovery for CibCampaign {
 
     fn heal(&self, world: &mut World) {
         for node in world.nodes() {
-            world
-                .order(node, crate::stacks::corosync::CLIENT, "quiet")
-                .expect("the client is a daemon");
+            world.order(node, CLIENT, "quiet").expect("the client is a daemon");
         }
     }
 
@@ -91,9 +90,7 @@ impl Recovery for CibCampaign {
     fn nudge(&self, world: &mut World) {
         for node in world.nodes() {
             for order in ["quiet", "probe"] {
-                world
-                    .order(node, crate::stacks::corosync::CLIENT, order)
-                    .expect("the client is a daemon");
+                world.order(node, CLIENT, order).expect("the client is a daemon");
             }
         }
     }
@@ -109,11 +106,7 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let length = rng.range(8, 20) * SECOND;
     let mut maker = Maker {
         nodes: (1..=nodes).map(Node).collect(),
-        daemons: vec![
-            crate::stacks::corosync::DAEMON,
-            crate::stacks::cib::DAEMON,
-            crate::stacks::corosync::CLIENT,
-        ],
+        daemons: vec![COROSYNC, DAEMON, CLIENT],
         rng,
         faults: Vec::new(),
         length,

@@ -1,7 +1,7 @@
 //! Campaigns of the membership daemon over knet.
 //!
-//! Half of the seeds add link faults to those of [`CorosyncCampaign`]. The others have only faults that knet
-//! must hide, one at a time, and their membership must never change.
+//! Half of the seeds add link faults to those of [`CorosyncCampaign`]. The others have only faults
+//! that knet must hide, one at a time, and their membership must never change.
 
 use sansio::Rng;
 use sansio::edge::Link;

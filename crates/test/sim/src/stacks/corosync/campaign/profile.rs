@@ -10,7 +10,7 @@ use crate::stacks::corosync::shape::{Shape, Work};
 
 /// A kind of cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::stacks) struct Profile {
+pub(super) struct Profile {
     kind: Kind,
     pub(super) nodes: u32,
     /// Whether it can have any number of nodes.

@@ -1,6 +1,7 @@
 //! Faults that resemble the loss of a node, with and without `totem.fast_failover`.
 //!
-//! A seed has the same cluster and faults in both subjects, so their false evictions can be compared.
+//! A seed has the same cluster and faults in both subjects, so their false evictions can be
+//! compared.
 
 mod trial;
 

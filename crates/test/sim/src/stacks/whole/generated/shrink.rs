@@ -131,7 +131,8 @@ impl Shrunk {
         Some(is_kept)
     }
 
-    /// Drops the steps after the violation, and tries to drop the resources that it does not concern.
+    /// Drops the steps after the violation, and tries to drop the resources that it does not
+    /// concern.
     fn focus(&mut self, fails: impl Fn(&Case) -> bool) {
         let case = self.case.clone();
         let mut driver = Driver::new(&case, &case.config, Keep::Hash);

@@ -59,7 +59,8 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Itself,
         applies: |truth, it| skips_fencing(it) && truth.nodes.values().any(|node| node.is_suspect),
     },
-    // Nor does a resource that does not require fencing wait for it after a failed stop on its node.
+    // Nor does a resource that does not require fencing wait for it after a failed stop on its
+    // node.
     Exemption {
         gives_up: COUNTS,
         scope: Scope::Itself,

@@ -1,4 +1,5 @@
-//! The resource agent, which changes the services in [`crate::stacks::whole::generated::truth::Truth`].
+//! The resource agent, which changes the services in
+//! [`crate::stacks::whole::generated::truth::Truth`].
 
 use std::collections::BTreeMap;
 
