@@ -8,7 +8,7 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 
 use crate::NODE_SHARE;
-use crate::vm::{self, guest};
+use crate::vm::libvirt::{self, guest};
 
 /// The switch's socket below [`NODE_SHARE`].
 pub(crate) const SOCKET: &str = "power.sock";
@@ -104,7 +104,7 @@ pub(crate) fn main(args: &[String]) -> u8 {
 
 fn ask(request: &Request) -> Result<u8, String> {
     if guest::is_this_machine() {
-        return exchange(request, guest::connect(vm::POWER_PORT), "the lab's power switch");
+        return exchange(request, guest::connect(libvirt::POWER_PORT), "the lab's power switch");
     }
     let path = Path::new(NODE_SHARE).join(SOCKET);
     exchange(request, UnixStream::connect(&path), &path.to_string_lossy())

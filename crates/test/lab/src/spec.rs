@@ -11,10 +11,11 @@ use scenario::{Fencing, Scenario};
 
 use crate::client::join;
 use crate::config::Cib;
+use crate::image;
 use crate::layout::RunDir;
 use crate::mix::{self, DAEMONS, Daemon, Mix};
 use crate::suite::Suite;
-use crate::{image, vm};
+use crate::vm::libvirt;
 
 /// The lab allows virtual machines this much more time, because they may be emulated.
 const EMULATION_FACTOR: u32 = 5;
@@ -179,8 +180,8 @@ impl Spec {
             return Err("--suite applies only to --kind full".into());
         }
         if self.kind == Kind::Libvirt {
-            vm::check(self)?;
-            self.image = Some(vm::image::ready()?);
+            libvirt::check(self)?;
+            self.image = Some(libvirt::image::ready()?);
             return Ok(());
         }
         if self.packages.is_some() {

@@ -9,7 +9,8 @@ use std::time::Duration;
 use super::{Hub, prepare};
 use crate::mix::Stack;
 use crate::spec::Kind;
-use crate::{agents, procs, vm};
+use crate::vm::libvirt;
+use crate::{agents, procs};
 
 const CIB_WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -45,7 +46,8 @@ impl Hub {
         };
         let mix = if upgraded { other } else { &self.spec.mix };
         if self.hypervisor.is_some() {
-            let command = vm::disk::install_command(vm::stack_of(mix, node)?, &self.spec.agents);
+            let command =
+                libvirt::disk::install_command(libvirt::stack_of(mix, node)?, &self.spec.agents);
             self.run_in(node, &command.iter().map(String::as_str).collect::<Vec<_>>())?;
             self.slot(node)?.upgraded = upgraded;
             return Ok(());

@@ -16,8 +16,8 @@ use super::life::{Life, Slot};
 use crate::layout::RunDir;
 use crate::procs::{self, Pid};
 use crate::spec::Spec;
-use crate::vm::hypervisor::Hypervisor;
-use crate::vm::{self, disk, domain};
+use crate::vm::libvirt::hypervisor::Hypervisor;
+use crate::vm::libvirt::{self, disk, domain};
 
 /// Several emulated guests that share a core need minutes.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(600);
@@ -30,8 +30,8 @@ pub(super) fn create(dir: &RunDir, spec: &mut Spec) -> Result<Hypervisor, String
     let spec = &*spec;
     // One at a time: a chroot's mount namespace would keep the other nodes' roots mounted.
     (1..=spec.nodes).try_for_each(|node| disk::create(dir, spec, node))?;
-    let address = vm::management_address(vm::HYPERVISOR);
-    super::net::add_bridge(vm::MANAGEMENT_BRIDGE, &address)?;
+    let address = libvirt::management_address(libvirt::HYPERVISOR);
+    super::net::add_bridge(libvirt::MANAGEMENT_BRIDGE, &address)?;
     let hypervisor = Hypervisor::start(dir, spec.base(), spec.nodes)?;
     for node in 1..=spec.nodes {
         let file = dir.node(node).join("domain.xml");

@@ -7,18 +7,19 @@ use std::sync::Arc;
 use std::thread;
 
 use super::{Hub, power};
-use crate::{journal, vm};
+use crate::journal;
+use crate::vm::libvirt;
 
 pub(super) fn listen(hub: &Arc<Hub>) -> Result<(), String> {
-    serve(hub, vm::POWER_PORT, power::answer)?;
-    serve(hub, vm::JOURNAL_PORT, |hub, stream| {
+    serve(hub, libvirt::POWER_PORT, power::answer)?;
+    serve(hub, libvirt::JOURNAL_PORT, |hub, stream| {
         // The connection breaks whenever a guest loses its power.
         let _ = record(hub, &stream);
     })
 }
 
 fn serve(hub: &Arc<Hub>, port: u16, handler: fn(&Arc<Hub>, TcpStream)) -> Result<(), String> {
-    let listener = TcpListener::bind((vm::management_address(vm::HYPERVISOR), port));
+    let listener = TcpListener::bind((libvirt::management_address(libvirt::HYPERVISOR), port));
     let listener = listener.map_err(|e| format!("cannot listen on port {port}: {e}"))?;
     let hub = Arc::clone(hub);
     thread::spawn(move || {

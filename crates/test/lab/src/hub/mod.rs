@@ -30,7 +30,7 @@ use sansio::observe::{Event, Node, PowerCause};
 use crate::journal;
 use crate::layout::RunDir;
 use crate::spec::{Kind, Spec};
-use crate::vm::hypervisor::Hypervisor;
+use crate::vm::libvirt::hypervisor::Hypervisor;
 pub(crate) use net::{BRIDGE, port};
 pub(crate) use orders::send;
 pub(crate) use prepare::{disk, state_roots};

@@ -19,7 +19,7 @@ use crate::remote;
 use crate::sight::{Sight, daemons_of};
 use crate::spec::{Kind, Spec};
 use crate::tool;
-use crate::vm::hypervisor::ssh;
+use crate::vm::libvirt::hypervisor::ssh;
 
 /// How long the nodes that are started together wait for each other before
 /// Pacemaker starts: a DC that does not see a node yet would fence it.

@@ -15,7 +15,7 @@ use sansio::observe::Event;
 pub(crate) use writers::choose as choose_writers;
 
 use crate::spec::Kind;
-use crate::vm::guest;
+use crate::vm::libvirt::guest;
 use crate::{MEMBERSHIP_ONLY, NODE_SHARE, journal, plants, remote};
 
 /// Where and as whom a probe reports.

@@ -1,8 +1,7 @@
-#!/bin/sh
-# First process of a guest of `lab dlm`: joins a ring of two, starts dlm_controld,
-# joins a lock space, and tells what it sees in lines that begin with LAB.
-# The kernel's command line has node=1 or node=2; the second is killed from outside.
-export PATH=/bin:/usr/sbin LD_LIBRARY_PATH=/lib/x86_64-linux-gnu
+# shellcheck shell=sh
+# Continues ../qemu/init.sh in a guest of `lab dlm`: joins a ring of two, starts dlm_controld, joins
+# a lockspace, and reports its progress in lines that begin with LAB.
+# The kernel's command line has node=1 or node=2. The lab kills the second guest.
 
 say() {
 	echo "LAB $*"
@@ -37,18 +36,10 @@ space() {
 	dlm_tool ls | grep -q "^members *$1 *\$"
 }
 
-mount -t proc proc /proc
-mount -t sysfs sys /sys
-mount -t devtmpfs dev /dev
-mkdir -p /dev/shm /dev/misc
-mount -t tmpfs shm /dev/shm
-mount -t tmpfs run /run
+mkdir -p /dev/misc
 read -r line < /proc/cmdline
 node=${line##*node=}
 node=${node%% *}
-while read -r module; do
-	insmod "/modules/$module" || say "failed: insmod $module"
-done < /modules/order
 mount -t configfs config /sys/kernel/config
 # What udev would do.
 for device in dlm-control dlm-monitor dlm_plock dlm_lab; do

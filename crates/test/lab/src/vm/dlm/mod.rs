@@ -7,13 +7,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use super::qemu::{self, Machine, has_exited, kernel};
 use crate::mix::{self, DAEMONS, Mix};
-use crate::{Suite, emulated, image, procs, tool};
+use crate::{Suite, image, procs, tool};
 
 /// Packages that are unpacked, not installed; the kernel's is found by name.
 const PACKAGES: &[&str] = &["dlm-controld", "libdlm3", "libdlmcontrol3"];
@@ -25,12 +26,6 @@ const LOADER: &str = "ld-linux-x86-64.so.2";
 
 /// Modules that the guests load.
 const MODULES: &[&str] = &["virtio_net", "virtio_pci", "dlm"];
-
-/// Names under which busybox works in a guest.
-const APPLETS: &[&str] = &[
-    "sh", "mount", "ip", "insmod", "mkdir", "sleep", "cat", "ln", "hostname", "grep", "tail",
-    "poweroff",
-];
 
 const CONF: &str = "totem {
     version: 2
@@ -70,10 +65,10 @@ pub(crate) fn run(
     dist: Option<&Path>,
     suites: &BTreeMap<u32, Suite>,
 ) -> Result<bool, String> {
-    emulated::check()?;
+    qemu::check()?;
     mix::check(mix, 2, mix::MEMBERSHIP, dist)?;
     let cache = image::cache()?.join("dlm");
-    let packages = emulated::fetch(&cache, PACKAGES, KERNEL)?;
+    let packages = kernel::fetch(&cache, PACKAGES, KERNEL)?;
     remove_of_the_dead(&cache);
     let work = cache.join(format!("{RUN}{}", std::process::id()));
     let outcome = in_folder(&work, &packages, mix, dist, suites);
@@ -122,14 +117,13 @@ fn in_folder(
         return Err(format!("the first guest does not start: {}", first.said()));
     }
     let mut second = Guest::start(work, packages, 2)?;
-    let ended = |guest: &mut Guest| matches!(guest.child.try_wait(), Ok(Some(_)));
     let both = procs::wait_until(PATIENCE, || {
         second.has("to be killed") && first.has("the lock space has two members")
-            || ended(&mut first)
-            || ended(&mut second)
+            || has_exited(&mut first.child)
+            || has_exited(&mut second.child)
     });
     second.kill();
-    let whole = procs::wait_until(PATIENCE, || ended(&mut first));
+    let whole = procs::wait_until(PATIENCE, || has_exited(&mut first.child));
     first.kill();
     let passed = both && whole && first.has("a ring of one") && first.has("done");
     let passed = passed && !first.has("failed") && !second.has("failed");
@@ -155,22 +149,25 @@ impl Guest {
             "stream,id=cable,server={end},addr.type=unix,addr.path={}",
             work.join("cable").display()
         );
-        // It ends with us, however we end.
+        let words = Machine {
+            netdev: &cable,
+            mac: Some(&format!("52:54:00:00:00:0{node}")),
+            console: &console,
+            serial_socket: None,
+            kernel: &kernel::image(packages)?,
+            initramfs: &work.join(format!("n{node}.gz")),
+            extra_kernel_option: Some(&format!("node={node}")),
+        }
+        .command_line();
+        // The guest is killed when this process exits, even by a signal.
         let mut qemu = Command::new("setpriv");
-        qemu.args(["--pdeathsig", "KILL"]).args(emulated::MACHINE).args(["-netdev", &cable]);
-        qemu.arg("-device").arg(format!("virtio-net-pci,netdev=cable,mac=52:54:00:00:00:0{node}"));
-        qemu.arg("-serial").arg(format!("file:{}", console.display()));
-        qemu.arg("-kernel")
-            .arg(emulated::kernel(packages)?)
-            .arg("-initrd")
-            .arg(work.join(format!("n{node}.gz")));
-        qemu.arg("-append").arg(format!("{} node={node}", emulated::KERNEL_LINE));
+        qemu.args(["--pdeathsig", "KILL"]).args(words);
         let child = qemu.stdin(Stdio::null()).stdout(Stdio::null()).spawn();
         Ok(Guest { node, child: child.map_err(|e| format!("qemu: {e}"))?, console })
     }
 
     fn said(&self) -> String {
-        String::from_utf8_lossy(&fs::read(&self.console).unwrap_or_default()).into_owned()
+        qemu::read_console(&self.console)
     }
 
     fn has(&self, what: &str) -> bool {
@@ -193,29 +190,12 @@ impl Drop for Guest {
 /// directories that have the system and DLM.
 fn pack(folder: &Path, packages: &Path, roots: [&Path; 2], corosync: &Path) -> Result<(), String> {
     let failed = |e: std::io::Error| format!("{}: {e}", folder.display());
-    for part in [
-        "bin",
-        "usr/sbin",
-        "lib64",
-        "lib/x86_64-linux-gnu",
-        "modules",
-        "proc",
-        "sys",
-        "dev",
-        "run",
-        "tmp",
-        "etc/corosync",
-        "var/lib/corosync",
-        "var/log/corosync",
-        "root",
-    ] {
+    let mut skeleton = Command::new("sh");
+    skeleton.args(["-c", qemu::INITRAMFS_SCRIPT, "initramfs.sh"]).arg(folder);
+    skeleton.args(["tail", "poweroff"]);
+    tool::finish(skeleton)?;
+    for part in ["modules", "etc/corosync", "var/lib/corosync"] {
         fs::create_dir_all(folder.join(part)).map_err(failed)?;
-    }
-    symlink("/run", folder.join("var/run")).map_err(failed)?;
-    fs::copy(tool::run("which", &["busybox"])?.trim(), folder.join("bin/busybox"))
-        .map_err(failed)?;
-    for name in APPLETS {
-        symlink("busybox", folder.join("bin").join(name)).map_err(failed)?;
     }
     let [system, dlm] = roots;
     let mut programs = vec![corosync.to_path_buf()];
@@ -227,13 +207,13 @@ fn pack(folder: &Path, packages: &Path, roots: [&Path; 2], corosync: &Path) -> R
         fs::copy(program, folder.join("usr/sbin").join(name)).map_err(failed)?;
         libraries(program, roots, folder)?;
     }
-    emulated::modules(packages, MODULES, &folder.join("modules"))?;
+    kernel::copy_modules(packages, MODULES, &folder.join("modules"))?;
     fs::write(folder.join("etc/corosync/corosync.conf"), CONF).map_err(failed)?;
     fs::write(folder.join("etc/passwd"), "root:x:0:0:root:/root:/bin/sh\n").map_err(failed)?;
     fs::write(folder.join("etc/group"), "root:x:0:\n").map_err(failed)?;
     fs::write(folder.join("etc/hosts"), "10.88.1.1 n1\n10.88.1.2 n2\n").map_err(failed)?;
     let init = folder.join("init");
-    fs::write(&init, include_str!("init.sh")).map_err(failed)?;
+    fs::write(&init, qemu::init_script(include_str!("init.sh"))).map_err(failed)?;
     fs::set_permissions(&init, fs::Permissions::from_mode(0o755)).map_err(failed)?;
     let archive = File::create(folder.with_extension("gz")).map_err(failed)?;
     let mut shell = Command::new("sh");

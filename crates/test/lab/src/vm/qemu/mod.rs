@@ -1,137 +1,83 @@
-//! What emulated guests are made of: Debian's kernel, modules in an order that loads, qemu.
+//! Minimal guests that qemu emulates without KVM or libvirt. Each boots Debian's kernel with a
+//! busybox initramfs, has no disk, and writes its console to a file.
 
-use std::collections::BTreeMap;
+pub(super) mod kernel;
+
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
+use std::process::Child;
 
 use crate::tool;
 
-/// A machine of one processor that ends where it would restart.
-pub(crate) const MACHINE: &[&str] = &[
-    "qemu-system-x86_64",
-    "-accel",
-    "tcg",
-    "-cpu",
-    "max",
-    "-m",
-    "512",
-    "-smp",
-    "1",
-    "-no-reboot",
-    "-display",
-    "none",
-    "-monitor",
-    "none",
-];
+/// Creates the part of an initramfs that all guests share. Its header has the usage.
+pub(super) const INITRAMFS_SCRIPT: &str = include_str!("initramfs.sh");
 
-/// What its kernel is told: an emulated clock that is late is no broken one.
-pub(crate) const KERNEL_LINE: &str = "console=ttyS0 panic=-1 quiet no_timer_check";
+const PROGRAM: &str = "qemu-system-x86_64";
 
-/// Says which package a missing program is in.
-pub(crate) fn check() -> Result<(), String> {
+/// One CPU, no display, and an exit in place of a reboot.
+const HARDWARE: &str = "-accel tcg -cpu max -m 512 -smp 1 -no-reboot -display none -monitor none";
+
+/// `no_timer_check` accepts an emulated timer that is late.
+const KERNEL_OPTIONS: &str = "console=ttyS0 panic=-1 quiet no_timer_check";
+
+/// Checks that the required programs are installed. The error names the missing package.
+pub(super) fn check() -> Result<(), String> {
     for (program, package) in
-        [("qemu-system-x86_64", "qemu-system-x86"), ("busybox", "busybox-static"), ("cpio", "cpio")]
+        [(PROGRAM, "qemu-system-x86"), ("busybox", "busybox-static"), ("cpio", "cpio")]
     {
         tool::run("which", &[program]).map_err(|_| format!("apt install {package}"))?;
     }
     Ok(())
 }
 
-/// Debian's packages, unpacked side by side below `cache`, with the kernel that the package
-/// `kernel` depends on.
-pub(crate) fn fetch(cache: &Path, packages: &[&str], kernel: &str) -> Result<PathBuf, String> {
-    let root = cache.join("packages");
-    if root.is_dir() {
-        return Ok(root);
-    }
-    let said = tool::run("apt-cache", &["depends", kernel])?;
-    let kernel = said.lines().find_map(|line| line.trim().strip_prefix("Depends: "));
-    let kernel = kernel.ok_or("apt-cache names no kernel")?.to_string();
-    let fresh = cache.join("fresh");
-    fs::create_dir_all(&fresh).map_err(|e| format!("{}: {e}", fresh.display()))?;
-    let mut get = Command::new("apt-get");
-    get.args(["-o", "DPkg::Lock::Timeout=300", "download"]).args(packages).arg(kernel);
-    tool::finish({
-        get.current_dir(&fresh);
-        get
-    })?;
-    let unpacked = fresh.join("root");
-    for entry in fs::read_dir(&fresh).map_err(|e| e.to_string())?.filter_map(Result::ok) {
-        if entry.path().extension().is_some_and(|ending| ending == "deb") {
-            let words = ["-x".into(), entry.path(), unpacked.clone()];
-            tool::run("dpkg-deb", &words)?;
+/// What differs between guests. Paths are those that qemu sees.
+pub(super) struct Machine<'a> {
+    /// The value of `-netdev`, which must have `id=cable`.
+    pub(super) netdev: &'a str,
+    pub(super) mac: Option<&'a str>,
+    /// The file that receives the first serial port.
+    pub(super) console: &'a Path,
+    /// The Unix socket on which qemu serves a second serial port.
+    pub(super) serial_socket: Option<&'a Path>,
+    pub(super) kernel: &'a Path,
+    pub(super) initramfs: &'a Path,
+    pub(super) extra_kernel_option: Option<&'a str>,
+}
+
+impl Machine<'_> {
+    /// The program and its arguments.
+    pub(super) fn command_line(&self) -> Vec<String> {
+        let mut words: Vec<String> =
+            [PROGRAM].into_iter().chain(HARDWARE.split(' ')).map(String::from).collect();
+        let mut add = |option: &str, value: String| words.extend([option.to_owned(), value]);
+        let mac = self.mac.map_or(String::new(), |mac| format!(",mac={mac}"));
+        add("-netdev", self.netdev.to_owned());
+        add("-device", format!("virtio-net-pci,netdev=cable{mac}"));
+        add("-serial", format!("file:{}", self.console.display()));
+        if let Some(socket) = self.serial_socket {
+            add("-serial", format!("unix:{},server=on,wait=off", socket.display()));
         }
+        add("-kernel", self.kernel.display().to_string());
+        add("-initrd", self.initramfs.display().to_string());
+        let extra = self.extra_kernel_option.map_or(String::new(), |option| format!(" {option}"));
+        add("-append", format!("{KERNEL_OPTIONS}{extra}"));
+        words
     }
-    fs::rename(&unpacked, &root).map_err(|e| format!("{}: {e}", root.display()))?;
-    let _ = fs::remove_dir_all(&fresh);
-    Ok(root)
 }
 
-/// The kernel of unpacked packages.
-pub(crate) fn kernel(packages: &Path) -> Result<PathBuf, String> {
-    let boot = fs::read_dir(packages.join("boot")).map_err(|e| e.to_string())?;
-    let mut files = boot.filter_map(Result::ok).map(|entry| entry.path());
-    let is_kernel = |path: &PathBuf| path.to_string_lossy().contains("/vmlinuz-");
-    files.find(is_kernel).ok_or_else(|| "no kernel in the package".into())
+/// A guest's `/init`: the common start in `init.sh`, followed by the guest's own script.
+pub(super) fn init_script(own_part: &str) -> String {
+    format!("{}{own_part}", include_str!("init.sh"))
 }
 
-/// Copies modules with all that they need, and writes down in `order` how they can be loaded.
-pub(crate) fn modules(packages: &Path, wanted: &[&str], to: &Path) -> Result<(), String> {
-    let mut all = BTreeMap::new();
-    find(&packages.join("lib/modules"), &mut all).map_err(|e| format!("modules: {e}"))?;
-    let mut order = Vec::new();
-    for name in wanted {
-        take(name, &all, &mut order)?;
-    }
-    for name in &order {
-        let copied = fs::copy(&all[name], to.join(format!("{name}.ko")));
-        copied.map_err(|e| format!("{}: {e}", all[name].display()))?;
-    }
-    let lines: String = order.iter().map(|name| format!("{name}.ko\n")).collect();
-    fs::write(to.join("order"), lines).map_err(|e| format!("{}: {e}", to.display()))
+/// Everything that a guest has written to its console so far.
+pub(super) fn read_console(file: &Path) -> String {
+    String::from_utf8_lossy(&fs::read(file).unwrap_or_default()).into_owned()
 }
 
-/// All modules below a folder, by the names that they have when they are loaded.
-fn find(folder: &Path, into: &mut BTreeMap<String, PathBuf>) -> std::io::Result<()> {
-    for entry in fs::read_dir(folder)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            find(&path, into)?;
-        } else if path.extension().is_some_and(|ending| ending == "ko") {
-            let name = path.file_stem().unwrap_or_default().to_string_lossy().replace('-', "_");
-            into.insert(name, path);
-        }
-    }
-    Ok(())
-}
-
-/// A module after those that it needs.
-fn take(
-    name: &str,
-    all: &BTreeMap<String, PathBuf>,
-    order: &mut Vec<String>,
-) -> Result<(), String> {
-    if order.iter().any(|taken| taken == name) {
-        return Ok(());
-    }
-    let path = all.get(name).ok_or_else(|| format!("the kernel has no module {name}"))?;
-    let bytes = fs::read(path).map_err(|e| format!("{}: {e}", path.display()))?;
-    for needed in needs(&bytes) {
-        take(&needed, all, order)?;
-    }
-    order.push(name.to_owned());
-    Ok(())
-}
-
-/// What a module says that it needs.
-fn needs(module: &[u8]) -> Vec<String> {
-    const WORD: &[u8] = b"\0depends=";
-    let at = module.windows(WORD.len()).position(|bytes| bytes == WORD);
-    let list = at.map(|at| &module[at + WORD.len()..]).unwrap_or_default();
-    let list = list.split(|byte| *byte == 0).next().unwrap_or_default();
-    let names = String::from_utf8_lossy(list).replace('-', "_");
-    names.split(',').filter(|name| !name.is_empty()).map(str::to_owned).collect()
+/// Whether a guest has powered off, rebooted or been killed.
+pub(super) fn has_exited(qemu: &mut Child) -> bool {
+    matches!(qemu.try_wait(), Ok(Some(_)))
 }
 
 #[cfg(test)]
@@ -139,11 +85,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_module_says_what_it_needs() {
+    fn optional_parts_have_their_place_in_the_command_line() {
+        let machine = Machine {
+            netdev: "tap,id=cable",
+            mac: Some("52:54:00:00:00:01"),
+            console: Path::new("/console"),
+            serial_socket: Some(Path::new("/shell")),
+            kernel: Path::new("/kernel"),
+            initramfs: Path::new("/initramfs"),
+            extra_kernel_option: Some("node=1"),
+        };
         assert_eq!(
-            needs(b"license=GPL\0depends=virtio,net-failover\0x=1\0"),
-            ["virtio", "net_failover"]
+            machine.command_line().join(" "),
+            "qemu-system-x86_64 -accel tcg -cpu max -m 512 -smp 1 -no-reboot -display none \
+             -monitor none -netdev tap,id=cable \
+             -device virtio-net-pci,netdev=cable,mac=52:54:00:00:00:01 -serial file:/console \
+             -serial unix:/shell,server=on,wait=off -kernel /kernel -initrd /initramfs \
+             -append console=ttyS0 panic=-1 quiet no_timer_check node=1"
         );
-        assert!(needs(b"a\0depends=\0retpoline=Y\0").is_empty() && needs(b"").is_empty());
     }
 }

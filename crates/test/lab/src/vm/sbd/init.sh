@@ -1,18 +1,8 @@
-#!/bin/sh
-# First process of the guest of `lab sbd`: a node with softdog, Debian's sbd in diskless mode,
-# and the cluster software. It obeys a shell on its second serial line.
-export PATH=/bin:/usr/sbin LD_LIBRARY_PATH=/lib/x86_64-linux-gnu
-mount -t proc proc /proc
-mount -t sysfs sys /sys
-mount -t devtmpfs dev /dev
-mkdir -p /dev/shm
-mount -t tmpfs shm /dev/shm
-mount -t tmpfs run /run
+# shellcheck shell=sh
+# Continues ../qemu/init.sh in the guest of `lab sbd`: starts Debian's sbd in diskless mode on
+# softdog, and the cluster software. It then serves a shell on the second serial port.
 mkdir -p /run/crm /run/lock /run/resource-agents
 chown hacluster:haclient /run/crm
-while read -r module; do
-	insmod "/modules/$module" || echo "LAB failed: insmod $module"
-done < /modules/order
 read -r name < /etc/hostname
 hostname "$name"
 ip link set lo up

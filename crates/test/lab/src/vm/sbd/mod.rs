@@ -13,10 +13,11 @@ use std::process::{Child, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use super::qemu::{self, Machine, has_exited, kernel};
 use crate::client::Lab;
 use crate::layout::MachineLock;
 use crate::spec::{Kind, Spec};
-use crate::{NODE_SHARE, emulated, image, mix, procs, requirements};
+use crate::{NODE_SHARE, image, mix, procs, requirements};
 
 /// Packages that are unpacked, not installed.
 const PACKAGES: &[&str] = &["sbd", "libaio1"];
@@ -59,9 +60,9 @@ const CLAIM: Duration = Duration::from_secs(120);
 /// Runs all; says whether it went as it should.
 pub(crate) fn run(program: &Path, mix: &mix::Mix, dist: Option<&Path>) -> Result<bool, String> {
     requirements::check(Kind::Light)?;
-    emulated::check()?;
+    qemu::check()?;
     mix::check(mix, 3, mix::DAEMONS, dist)?;
-    let packages = emulated::fetch(&image::cache()?.join("sbd"), PACKAGES, KERNEL)?;
+    let packages = kernel::fetch(&image::cache()?.join("sbd"), PACKAGES, KERNEL)?;
     let mut spec = Spec::new(3);
     (spec.mix, spec.dist) = (mix.clone(), dist.map(Path::to_path_buf));
     spec.cib.fencing = false;
@@ -115,7 +116,8 @@ impl Cluster {
         for (name, text) in [
             ("node.sh", include_str!("node.sh")),
             ("pack.sh", include_str!("pack.sh")),
-            ("init.sh", include_str!("init.sh")),
+            ("initramfs.sh", qemu::INITRAMFS_SCRIPT),
+            ("init.sh", &qemu::init_script(include_str!("init.sh"))),
             ("alive.sh", include_str!("alive.sh")),
             ("settings", SETTINGS),
         ] {
@@ -124,8 +126,8 @@ impl Cluster {
         fs::copy(packages.join("usr/sbin/sbd"), share.join("bin/sbd")).map_err(failed)?;
         let libraries = packages.join("usr/lib/x86_64-linux-gnu");
         fs::copy(libraries.join("libaio.so.1"), share.join("lib/libaio.so.1")).map_err(failed)?;
-        fs::copy(emulated::kernel(packages)?, share.join("kernel")).map_err(failed)?;
-        emulated::modules(packages, MODULES, &share.join("modules"))?;
+        fs::copy(kernel::image(packages)?, share.join("kernel")).map_err(failed)?;
+        kernel::copy_modules(packages, MODULES, &share.join("modules"))?;
         let cluster = Cluster { lab, share };
         cluster.lab.run_in(GUEST, &["sh", &script("pack.sh")])?;
         for node in [1, 2] {
@@ -159,10 +161,11 @@ impl Cluster {
                 self.lab.run_in(1, &["sh", "-c", fence]).map(drop)?;
             }
         }
-        let reset =
-            until(RESET, || ended(&mut guest) || self.fenced() > fenced || self.runs_on(&[1, 2]));
+        let reset = until(RESET, || {
+            has_exited(&mut guest) || self.fenced() > fenced || self.runs_on(&[1, 2])
+        });
         let reset_s = begun.elapsed().as_secs_f32();
-        if !ended(&mut guest) {
+        if !has_exited(&mut guest) {
             return Err(match reset {
                 true => "the others call it fenced, or start its service, and it runs".into(),
                 false => format!("no watchdog has reset it for {RESET:?}"),
@@ -192,10 +195,10 @@ impl Cluster {
     fn join(&self) -> Result<Child, String> {
         for _ in 0..TRIES {
             let mut guest = self.boot()?;
-            if !until(BOOT, || ended(&mut guest) || self.runs_on(&[GUEST])) {
+            if !until(BOOT, || has_exited(&mut guest) || self.runs_on(&[GUEST])) {
                 return Err("the guest does not join, or has no service".into());
             }
-            if !ended(&mut guest) {
+            if !has_exited(&mut guest) {
                 return Ok(guest);
             }
         }
@@ -204,17 +207,18 @@ impl Cluster {
 
     /// It ends with the lab, however that ends.
     fn boot(&self) -> Result<Child, String> {
-        let at = |name: &str| format!("{NODE_SHARE}/sbd/{name}");
         let _ = fs::remove_file(self.share.join("shell"));
-        let cable = "tap,id=cable,ifname=guest,script=no,downscript=no";
-        let shell = format!("unix:{},server=on,wait=off", at("shell"));
-        let console = format!("file:{}", at("console"));
-        let (kernel, memory) = (at("kernel"), at("memory"));
-        let mut words = emulated::MACHINE.to_vec();
-        words.extend(["-netdev", cable, "-device", "virtio-net-pci,netdev=cable"]);
-        words.extend(["-serial", &console, "-serial", &shell]);
-        words.extend(["-kernel", &kernel, "-initrd", &memory, "-append", emulated::KERNEL_LINE]);
-        let words: Vec<String> = words.into_iter().map(str::to_owned).collect();
+        let in_node = |name: &str| Path::new(NODE_SHARE).join("sbd").join(name);
+        let words = Machine {
+            netdev: "tap,id=cable,ifname=guest,script=no,downscript=no",
+            mac: None,
+            console: &in_node("console"),
+            serial_socket: Some(&in_node("shell")),
+            kernel: &in_node("kernel"),
+            initramfs: &in_node("memory"),
+            extra_kernel_option: None,
+        }
+        .command_line();
         let log = File::create(self.share.join("qemu.log")).map_err(|e| e.to_string())?;
         let mut qemu = self.lab.command_in(GUEST, &words)?;
         qemu.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
@@ -255,7 +259,7 @@ impl Cluster {
     }
 
     fn console(&self) -> String {
-        String::from_utf8_lossy(&fs::read(self.share.join("console")).unwrap_or_default()).into()
+        qemu::read_console(&self.share.join("console"))
     }
 
     /// What helps to see why.
@@ -275,10 +279,6 @@ fn until(at_most: Duration, mut done: impl FnMut() -> bool) -> bool {
         thread::sleep(Duration::from_millis(300));
         done()
     })
-}
-
-fn ended(guest: &mut Child) -> bool {
-    matches!(guest.try_wait(), Ok(Some(_)))
 }
 
 fn script(name: &str) -> String {

@@ -7,11 +7,9 @@ here=/run/systole-lab/sbd
 root=/tmp/guest
 rm -rf "$root"
 cd /
-mkdir -p "$root/bin" "$root/lib64" "$root/lib/x86_64-linux-gnu" "$root/proc" "$root/sys" \
-	"$root/dev" "$root/run" "$root/tmp" "$root/root" "$root/etc/init.d" "$root/usr/sbin" \
-	"$root/usr/lib" "$root/usr/share" "$root/var/lib" "$root/var/log/corosync" \
+sh "$here/initramfs.sh" "$root" rm chown pidof kill
+mkdir -p "$root/etc/init.d" "$root/usr/lib" "$root/usr/share" "$root/var/lib" \
 	"$root/var/log/pacemaker"
-ln -s /run "$root/var/run"
 cp -a etc/corosync etc/pacemaker etc/hosts etc/hostname "$root/etc"
 cp -a var/lib/corosync var/lib/pacemaker "$root/var/lib"
 grep -E '^(root|hacluster):' etc/passwd > "$root/etc/passwd"
@@ -24,10 +22,6 @@ sed -i 's,^SBD_WATCHDOG_DEV=.*,SBD_WATCHDOG_DEV=/dev/watchdog,' "$root/etc/setti
 cp "$here/init.sh" "$root/init"
 chmod 755 "$root/init" "$root/etc/init.d/alive"
 cp -r "$here/modules" "$root/modules"
-cp "$(command -v busybox)" "$root/bin/busybox"
-for name in sh mount ip insmod mkdir sleep cat ln hostname grep rm chown pidof kill; do
-	ln -s busybox "$root/bin/$name"
-done
 cp "$here/bin/sbd" usr/sbin/corosync usr/sbin/pacemakerd usr/sbin/corosync-cmapctl "$root/usr/sbin"
 for program in "$root"/usr/sbin/* "$root"/usr/lib/pacemaker/*; do
 	LD_LIBRARY_PATH=$here/lib ldd "$program" 2> /dev/null || true
