@@ -1,10 +1,11 @@
-//! How many changes of the configuration a second are acknowledged, each synced.
+//! `benchmarks cib-journal [DIR]`: how many configuration changes per second the CIB store makes
+//! durable in `DIR`, for CIBs of 0.1, 1 and 10 MB and for 1, 8 and 64 clients.
 //!
-//! `cargo run --release -p cib-files --example acknowledged -- DIR` for CIBs of
-//! 0.1, 1 and 10 MB and 1, 8 and 64 clients, of which each makes its next change
-//! when its last is durable. `cib.xml` follows meanwhile, as in a daemon.
+//! Each client makes its next change when its last one is durable. `cib.xml` is rewritten in the
+//! background, as in the daemon.
 
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
@@ -15,6 +16,9 @@ use ha_xml::{Document, NodeId, patchset};
 use host::files::Folder;
 use sansio::edge::{FileStep, FilesId, FilesOutcome, Lane};
 use sansio::{Cancel, Core, Job, JobId, Mono, Now, Wall};
+
+use crate::Outcome;
+use crate::common::dummy_cib;
 
 const TIME: Duration = Duration::from_secs(3);
 
@@ -39,27 +43,23 @@ struct Bench {
     node: NodeId,
 }
 
-fn main() {
-    let folder = std::env::args().nth(1).map_or_else(std::env::temp_dir, PathBuf::from);
-    let folder = folder.join(format!("acknowledged-{}", std::process::id()));
+pub(crate) fn run(args: &[String]) -> Outcome {
+    let parent = args.first().map_or_else(std::env::temp_dir, PathBuf::from);
     println!(
         "{:>8} {:>8} {:>12} {:>12} {:>10}",
         "CIB", "clients", "changes/s", "ms a change", "cib.xml/s"
     );
     for kib in [100, 1000, 10_000] {
         for clients in [1, 8, 64] {
-            if let Err(why) = measure(&folder, kib, clients) {
-                eprintln!("{why}");
-                std::process::exit(1);
-            }
+            measure(tempfile::tempdir_in(&parent)?.path(), kib, clients)?;
         }
     }
+    Ok(ExitCode::SUCCESS)
 }
 
-fn measure(folder: &Path, kib: usize, clients: u64) -> Result<(), String> {
+fn measure(folder: &Path, kib: u64, clients: u64) -> Result<(), String> {
     let text = |error: std::io::Error| error.to_string();
-    std::fs::create_dir(folder).map_err(text)?;
-    let file = text::base_text(&cib(kib));
+    let file = text::base_text(&Document::parse(dummy_cib(kib).as_bytes()).expect("XML"));
     std::fs::write(folder.join(names::XML), &file.text).map_err(text)?;
     std::fs::write(folder.join(names::SIG), &file.digest).map_err(text)?;
     let mut bench = Bench::start(folder)?;
@@ -77,26 +77,7 @@ fn measure(folder: &Path, kib: usize, clients: u64) -> Result<(), String> {
     let each = f64::from(u32::try_from(clients).unwrap_or(u32::MAX)) * 1000.0 / rate;
     println!("{kib:>5} KB {clients:>8} {rate:>12.0} {each:>12.2} {bases:>10.1}");
     bench.end();
-    std::fs::remove_dir_all(folder).map_err(text)
-}
-
-/// A CIB of about this size.
-fn cib(kib: usize) -> Document {
-    let mut cib = String::from(
-        "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" \
-         admin_epoch=\"0\"><configuration><crm_config/><nodes/><resources>",
-    );
-    let mut number = 0;
-    while cib.len() < kib * 1000 {
-        number += 1;
-        cib += &format!(
-            "<primitive id=\"r{number}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\">\
-             <meta_attributes id=\"r{number}-m\"><nvpair id=\"r{number}-m-p\" name=\"priority\" \
-             value=\"1\"/></meta_attributes></primitive>"
-        );
-    }
-    cib += "</resources><constraints/></configuration></cib>";
-    Document::parse(cib.as_bytes()).expect("XML")
+    Ok(())
 }
 
 impl Bench {

@@ -1,15 +1,18 @@
-//! Whole runs of the CIB's tools on a file beside Debian's:
-//! `cargo xtask bench cib-tools`. The first argument is our program; more are the tools to
-//! measure, where not all are. Debian's `crm_verify` needs a quarter of a minute for 1 MB: what takes long
-//! is run once, and ended after a minute of CPU time on the largest document.
+//! `benchmarks cib-tools PCMK_TOOLS [TOOL...]`: complete runs of the tools on a CIB file, compared
+//! with Debian's. Without a `TOOL`, it measures all of them.
+//!
+//! Debian's `crm_verify` needs 15 s for 1 MB. Slow runs are therefore not repeated, and a run on
+//! the largest document is killed after a minute of CPU time.
 
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::Path;
+use std::process::{Command, ExitCode, Stdio};
 use std::time::Duration;
 
 use compare::xml::cib;
 use nix::sys::resource::{UsageWho, getrusage};
+
+use crate::Outcome;
 
 /// A tool, its arguments, and what is to be said of them.
 const RUNS: &[(&str, &[&str], &str)] = &[
@@ -42,32 +45,30 @@ const LONG: Duration = Duration::from_secs(5);
 const MOST_S: u32 = 60;
 const NEARLY_MOST_MS: f64 = 50_000.0;
 
-fn main() {
-    let ours = std::env::args().nth(1).map(PathBuf::from);
-    let ours = ours.expect("the path of pcmk-tools");
-    let only: Vec<String> = std::env::args().skip(2).collect();
-    let folder = std::env::temp_dir().join(format!("tools-bench-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).expect("a folder");
+pub(crate) fn run(args: &[String]) -> Outcome {
+    let (ours, only) = args.split_first().ok_or("the path of pcmk-tools is missing")?;
+    let directory = tempfile::tempdir()?;
+    let directory = directory.path();
     println!("CPU time of a whole run, the best of several; ms.\n");
     println!("| CIB | run | ours | Pacemaker's | ratio |\n|---:|---|---:|---:|---:|");
     for size in [90_000, 910_000, 9_000_000] {
         let text = cib::sized(size);
         let other = text.replace("epoch=\"42\"", "epoch=\"43\"").replace("value 3 of 1", "changed");
-        std::fs::write(folder.join("other.xml"), other).expect("written");
+        std::fs::write(directory.join("other.xml"), other).expect("written");
         let rounds = if size > 5_000_000 { 3 } else { 8 };
         let is_wanted = |tool: &str| only.is_empty() || only.iter().any(|name| name == tool);
         for (tool, args, what) in RUNS.iter().filter(|(tool, ..)| is_wanted(tool)) {
             let best = |program: &Path| {
                 let mut best = Duration::MAX;
                 for _ in 0..rounds {
-                    best = best.min(one(program, tool, args, &folder, &text));
+                    best = best.min(one(program, tool, args, directory, &text));
                     if best > LONG {
                         break;
                     }
                 }
                 best.as_secs_f64() * 1e3
             };
-            let (ours, theirs) = (best(&ours), best(&Path::new("/usr/sbin").join(tool)));
+            let (ours, theirs) = (best(Path::new(ours)), best(&Path::new("/usr/sbin").join(tool)));
             let size = text.len() / 1000;
             let ratio = theirs / ours;
             let more = if theirs > NEARLY_MOST_MS { "> " } else { "" };
@@ -76,15 +77,15 @@ fn main() {
             );
         }
     }
-    std::fs::remove_dir_all(&folder).expect("the folder");
+    Ok(ExitCode::SUCCESS)
 }
 
 /// What one run uses, on a fresh file.
-fn one(program: &Path, tool: &str, args: &[&str], folder: &Path, text: &str) -> Duration {
-    std::fs::write(folder.join("cib.xml"), text).expect("written");
+fn one(program: &Path, tool: &str, args: &[&str], directory: &Path, text: &str) -> Duration {
+    std::fs::write(directory.join("cib.xml"), text).expect("written");
     let before = children();
     let mut command = if text.len() > 5_000_000 {
-        let link = folder.join(tool);
+        let link = directory.join(tool);
         let _ = std::fs::remove_file(&link);
         std::os::unix::fs::symlink(program, &link).expect("a link");
         let mut command = Command::new("prlimit");
@@ -95,7 +96,7 @@ fn one(program: &Path, tool: &str, args: &[&str], folder: &Path, text: &str) -> 
         command.arg0(tool);
         command
     };
-    command.args(args).current_dir(folder).env("CIB_file", "cib.xml");
+    command.args(args).current_dir(directory).env("CIB_file", "cib.xml");
     let output = command.stdin(Stdio::null()).output().expect("it runs");
     let is_right = output.status.success() || tool != "cibadmin";
     assert!(is_right, "{tool} {args:?}: {}", String::from_utf8_lossy(&output.stderr));

@@ -1,23 +1,28 @@
-//! Round trips against libqb's own, side by side in one run.
+//! `benchmarks ipc [--rounds N] [--quick] [--markdown] [--json FILE]`: IPC round trips, compared
+//! with libqb's.
 //!
-//! `ipc_bench [--rounds N] [--quick] [--json FILE]` compiles the C programs,
-//! runs every pair of server and client right beside the C library talking to
-//! itself, in many short rounds of alternating order, and prints the medians of
-//! the rates and of the ratios within each such couple: what else the machine
-//! does meanwhile slows both. The other arguments are for the processes that it
-//! starts itself; all inherit its priority and its processors.
+//! Each pair of server and client is measured directly before or after libqb's own pair, in many
+//! short rounds of alternating order. It prints the medians of the rates and of the ratios, so
+//! other load on the machine slows both sides equally.
+//!
+//! The arguments `serve`, `blocking` and `async` run Systole's server and clients. These processes
+//! inherit the benchmark's priority and CPU affinity.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader};
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::PathBuf;
+use std::process::{Command, ExitCode, Stdio};
 use std::time::Instant;
 
 use qb_ipc::{
     AsyncClient, BlockingClient, ConnectOptions, Error, Event, Expectation, Naming, Server,
     ServerConfig, Transport, allow_all,
 };
+
+use crate::Outcome;
+
+pub(crate) const NAME: &str = "ipc";
 
 /// Body sizes in bytes, and round trips of each in one measurement.
 const SIZES: [(usize, u32); 4] = [(64, 5000), (4096, 5000), (65_536, 1500), (1 << 20, 150)];
@@ -53,8 +58,7 @@ impl Pair {
     }
 }
 
-fn main() {
-    let args: Vec<String> = std::env::args().skip(1).collect();
+pub(crate) fn run(args: &[String]) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     match words.as_slice() {
         ["serve", name, kind] => serve(name, kind),
@@ -64,6 +68,7 @@ fn main() {
         }
         _ => orchestrate(&words),
     }
+    Ok(ExitCode::SUCCESS)
 }
 
 fn orchestrate(words: &[&str]) {
@@ -123,7 +128,7 @@ fn measure(programs: &[PathBuf; 2], pair: Pair, kind: &str, size: usize, count: 
     let name = format!("qb-ipc-bench-{}", std::process::id());
     let mut server = if pair.our_server() {
         let mut command = Command::new(&this);
-        command.args(["serve", &name, kind]);
+        command.args([NAME, "serve", &name, kind]);
         command
     } else {
         let mut command = Command::new(&programs[0]);
@@ -144,7 +149,7 @@ fn measure(programs: &[PathBuf; 2], pair: Pair, kind: &str, size: usize, count: 
         Pair::LibqbBlocking | Pair::OursBlocking | Pair::OursAsync => {
             let form = if pair == Pair::OursAsync { "async" } else { "blocking" };
             let mut command = Command::new(&this);
-            command.args([form, &name, &size, &count]);
+            command.args([NAME, form, &name, &size, &count]);
             command
         }
     };
@@ -221,7 +226,8 @@ fn runtime() -> tokio::runtime::Runtime {
 }
 
 fn compile(name: &str) -> PathBuf {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/c").join(format!("{name}.c"));
+    // The programs share a header with the C programs of qb-ipc's tests.
+    let source = testkit::checkout().join(format!("crates/io/qb-ipc/tests/c/{name}.c"));
     let program = std::env::current_exe().unwrap().with_file_name(format!("qb-ipc-{name}"));
     let mut cc = Command::new("cc");
     let status = cc.args(["-O2", "-o"]).arg(&program).arg(source).arg("-lqb").status();

@@ -1,11 +1,11 @@
-//! What sealing and opening a datagram costs:
-//! `cargo run --release -p crypto --example seal_bench`.
+//! `benchmarks seal`: the time to protect and to verify one datagram.
 //!
-//! Each pair of hash and cipher, for a token and for a full datagram, as the
-//! median of several rounds. Prints a table in Markdown.
+//! It prints the median of several rounds for each pair of hash and cipher, for the size of a token
+//! and for a full datagram.
 
 use std::hint::black_box;
 use std::net::IpAddr;
+use std::process::ExitCode;
 use std::time::Instant;
 
 use crypto::envelope::Envelope;
@@ -14,6 +14,8 @@ use crypto::{Authkey, Cipher, Hash};
 use datagram_guard::Life;
 use sansio::Mono;
 use sansio::cluster::Node;
+
+use crate::Outcome;
 
 const LENGTHS: [usize; 2] = [100, 1350];
 const ROUNDS: usize = 9;
@@ -27,7 +29,7 @@ const SUITES: [(Hash, Cipher); 6] = [
     (Hash::Md5, Cipher::None),
 ];
 
-fn main() {
+pub(crate) fn run(_: &[String]) -> Outcome {
     println!("| hash | cipher | bytes | seal µs | seal MB/s | open µs | open MB/s |");
     println!("|---|---|---:|---:|---:|---:|---:|");
     for (hash, cipher) in SUITES {
@@ -48,6 +50,7 @@ fn main() {
             );
         }
     }
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Microseconds for one seal, and for one open with the judgement of freshness.

@@ -1,14 +1,8 @@
-//! How much a message costs the core: rings of two and three in memory, without
-//! a network, one processor for all nodes.
-//!
-//! `cargo run --release -p totem --example totem_bench`
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_types,
-    reason = "a benchmark reads the clock"
-)]
+//! `benchmarks totem`: the CPU cost of a message in the totem core. Rings of two and three nodes
+//! run in memory on one thread, without a network.
 
 use std::collections::VecDeque;
+use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -16,6 +10,19 @@ use sansio::cluster::Node;
 use sansio::cluster::ring::ConfigurationKind;
 use sansio::{Core, Mono, Now};
 use totem::{Class, Config, Group, Input, Output, To, Totem};
+
+use crate::Outcome;
+
+pub(crate) fn run(_: &[String]) -> Outcome {
+    println!("nodes  bytes   messages/s    MB/s");
+    for count in [2, 3] {
+        for len in [64, 1 << 10, 16 << 10, 256 << 10] {
+            let rate = Ring::form(count).measure(len, Duration::from_millis(700));
+            println!("{count:5} {len:6} {rate:12.0} {:7.1}", rate * len as f64 / 1e6);
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
 
 struct Ring {
     nodes: Vec<Totem>,
@@ -111,15 +118,5 @@ impl Ring {
             }
         }
         self.delivered as f64 / self.nodes.len() as f64 / begin.elapsed().as_secs_f64()
-    }
-}
-
-fn main() {
-    println!("nodes  bytes   messages/s    MB/s");
-    for count in [2, 3] {
-        for len in [64, 1 << 10, 16 << 10, 256 << 10] {
-            let rate = Ring::form(count).measure(len, Duration::from_millis(700));
-            println!("{count:5} {len:6} {rate:12.0} {:7.1}", rate * len as f64 / 1e6);
-        }
     }
 }

@@ -7,7 +7,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::vm::MARKER;
+use crate::vm::libvirt::MARKER;
 use crate::{NODE_PROGRAM, NODE_SHARE};
 
 /// Below the share: nodes whose stops do nothing and say that they did.
@@ -130,7 +130,8 @@ mod tests {
 
     #[test]
     fn our_own_agent_is_wrapped_before_the_systems() {
-        let dir = std::env::temp_dir().join(format!("lab-agents-{}", std::process::id()));
+        let directory = tempfile::tempdir().unwrap();
+        let dir = directory.path();
         let inside = |root: &str, path: &str| dir.join(root).join(path);
         let place = "usr/lib/ocf/resource.d/heartbeat/Dummy";
         for root in ["base", "layer"] {
@@ -145,7 +146,6 @@ mod tests {
         assert!(fs::read_to_string(inside("layer", place)).unwrap().contains("note begin"));
         let why = install("ocf:heartbeat:Nothing", &dir.join("base"), &layer).unwrap_err();
         assert!(why.contains("there is no agent ocf:heartbeat:Nothing"), "{why}");
-        fs::remove_dir_all(dir).unwrap();
     }
 
     #[test]

@@ -8,10 +8,8 @@ use crate::layout::{self, RunDir};
 use crate::mix::Mix;
 use crate::runner::{self, Outcome, RunOptions};
 use crate::spec::{Kind, Spec};
-use crate::{
-    bench, demo, dlm, fence, hub, image, intruder, keeper, node, probe, requirements, sbd, suite,
-    vm,
-};
+use crate::vm::{dlm, libvirt, sbd};
+use crate::{demo, fence, hub, image, intruder, keeper, node, probe, requirements, suite};
 
 const USAGE: &str = "\
 lab: clusters of real nodes on this machine, in namespaces or virtual machines
@@ -78,10 +76,8 @@ fn mode(command: &str, args: &[String]) -> Option<Result<bool, String>> {
         "__node" => node::monitor(&dir(), number()),
         "__init" => node::init(&dir(), number()),
         "__probe" => probe::main(),
-        "__guest" => vm::guest::main(args),
+        "__guest" => libvirt::guest::main(args),
         "__intruder" => intruder::main(args),
-        "__attributes" => bench::attributes::main(args),
-        "__ping" => bench::remote::ping_client(args),
         "__stack" => node::stack_command(args.first().map_or("", String::as_str)),
         _ => return None,
     };
@@ -102,8 +98,6 @@ struct Options {
     upgrade: Option<Mix>,
     dist: Option<PathBuf>,
     packages: Option<PathBuf>,
-    rounds: Option<u32>,
-    idle_s: Option<u32>,
     keep: bool,
     verbose: bool,
     words: Vec<String>,
@@ -121,8 +115,6 @@ fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, Stri
         upgrade: None,
         dist: None,
         packages: None,
-        rounds: None,
-        idle_s: None,
         keep: false,
         verbose: false,
         words: Vec::new(),
@@ -142,8 +134,6 @@ fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, Stri
             "--upgrade" => options.upgrade = Some(Mix::parse(&value()?)?),
             "--dist" => options.dist = Some(absolute(&value()?)?),
             "--packages" => options.packages = Some(absolute(&value()?)?),
-            "--rounds" => options.rounds = Some(number(&value()?)?),
-            "--idle" => options.idle_s = Some(number(&value()?)?),
             "--keep" => options.keep = true,
             "--verbose" => options.verbose = true,
             word if options.words.len() == most => {
@@ -153,10 +143,6 @@ fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, Stri
         }
     }
     Ok(options)
-}
-
-fn number(word: &str) -> Result<u32, String> {
-    word.parse().map_err(|_| format!("\"{word}\" is no number"))
 }
 
 fn transport(word: String) -> Result<String, String> {
@@ -228,7 +214,8 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
             let mix = single("--mix", &options.mixes)?.unwrap_or_default();
             demo::run(&client::own_program()?, mix, options.dist)
         }
-        "bench" => benchmark(args),
+        // xtask passes this command to the program `benchmarks`.
+        "bench" => Err("run the benchmarks with `cargo xtask lab bench`".into()),
         "clean" => {
             words(args, 0)?;
             let reaped = layout::reap()?;
@@ -249,30 +236,6 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
             Ok(true)
         }
         _ => Err(format!("there is no command \"{command}\"; lab help lists them")),
-    }
-}
-
-fn benchmark(args: &[String]) -> Result<bool, String> {
-    match args.first().map(String::as_str) {
-        Some("remote") => return bench::remote::run(&client::own_program()?, &args[1..]),
-        Some("scale") => return bench::scale::run(&client::own_program()?, &args[1..]),
-        _ => {}
-    }
-    let options = options(args, &["--dist", "--rounds", "--idle", "--mix"], 1)?;
-    // What tools cost is not measured.
-    let mix = single("--mix", &options.mixes)?;
-    let mix = mix.map_or_else(|| Mix::parse("ours,all:tools=reference"), Ok)?;
-    let dist = options.dist.ok_or("lab bench --dist DIR: our programs are wanted")?;
-    let idle = std::time::Duration::from_secs(options.idle_s.unwrap_or(30).into());
-    let rounds = options.rounds.unwrap_or(3);
-    let wanted = bench::Options { dist, rounds, mix, idle };
-    match options.words.first().map(String::as_str) {
-        None => bench::run(&client::own_program()?, &wanted),
-        Some("attributes") => bench::attributes::run(&client::own_program()?, &wanted),
-        Some("failover") => bench::failover::run(&client::own_program()?, &wanted),
-        Some(word) => Err(format!(
-            "there is no benchmark \"{word}\"; use attributes, failover, remote, scale or no name"
-        )),
     }
 }
 

@@ -12,7 +12,7 @@ use crate::layout::{self, RunDir};
 use crate::node::ENVIRONMENT;
 use crate::procs::Pid;
 use crate::spec::{Kind, Spec};
-use crate::vm::hypervisor::{Hypervisor, ssh};
+use crate::vm::libvirt::hypervisor::{Hypervisor, ssh};
 use crate::{hub, journal, keeper};
 
 /// A running lab. Dropping the owner's handle ends the lab and waits until
@@ -227,8 +227,8 @@ impl Drop for Lab {
     }
 }
 
-/// Numbers with commas.
-pub(crate) fn join(nodes: &[u32]) -> String {
+/// Formats nodes as the argument of an order, such as `1,2`.
+pub fn join(nodes: &[u32]) -> String {
     nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(",")
 }
 

@@ -16,8 +16,8 @@ const RESPAWN_NS: u64 = 30_000_000_000;
 pub(crate) type Watch = Box<dyn FnMut(&Observation)>;
 
 /// A lab and what has been read of its journals.
-pub(crate) struct LabCluster {
-    pub(crate) lab: Lab,
+pub struct LabCluster {
+    pub lab: Lab,
     pub(crate) resources: Vec<Resource>,
     reader: journal::Reader,
     /// The last table of the audit.
@@ -33,7 +33,7 @@ pub(crate) struct LabCluster {
 }
 
 impl LabCluster {
-    pub(crate) fn new(lab: Lab, resources: Vec<Resource>) -> Self {
+    pub fn new(lab: Lab, resources: Vec<Resource>) -> Self {
         let reader = journal::Reader::new(lab.dir().power_journal(), lab.dir().journals());
         LabCluster {
             lab,

@@ -9,7 +9,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use sansio::observe::{Event, Node, Observation};
 
 /// Nanoseconds of CLOCK_REALTIME, which all nodes of a machine share.
-pub(crate) fn now() -> u64 {
+pub fn now() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_nanos()).unwrap_or(u64::MAX)
 }
@@ -71,7 +71,8 @@ mod tests {
 
     #[test]
     fn a_reader_takes_whole_lines_once_and_in_order() {
-        let dir = std::env::temp_dir().join(format!("lab-journal-{}", std::process::id()));
+        let directory = tempfile::tempdir().unwrap();
+        let dir = directory.path();
         fs::create_dir_all(dir.join("obs")).unwrap();
         let mut reader = Reader::new(dir.join("power"), dir.join("obs"));
         fs::write(dir.join("obs/n1"), "30 n1 left\n50 n1 le").unwrap();
@@ -82,6 +83,5 @@ mod tests {
         assert_eq!(times(reader.read().unwrap()), [50]);
         fs::write(dir.join("obs/n2"), "what\n").unwrap();
         assert!(reader.read().unwrap_err().contains("a time in nanoseconds"));
-        fs::remove_dir_all(dir).unwrap();
     }
 }

@@ -21,21 +21,18 @@
 //! and the fence agent are modes of the binary `lab`.
 
 pub mod agents;
-mod bench;
 pub mod cli;
 mod client;
 mod cluster;
 mod config;
 pub mod demo;
 pub mod diagnosis;
-mod dlm;
 pub mod elf;
-mod emulated;
 mod fence;
 mod hub;
 pub mod image;
 mod intruder;
-mod journal;
+pub mod journal;
 mod keeper;
 pub mod layout;
 pub mod mix;
@@ -46,14 +43,14 @@ pub mod procs;
 pub mod remote;
 pub mod requirements;
 mod runner;
-mod sbd;
 mod sight;
 mod spec;
 mod suite;
 mod tool;
 mod vm;
 
-pub use client::Lab;
+pub use client::{Lab, join};
+pub use cluster::LabCluster;
 pub use mix::{Mix, Stack};
 pub use runner::{Outcome, RunOptions, run_file, run_text};
 pub use spec::{Kind, Spec};

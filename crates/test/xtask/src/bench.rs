@@ -18,11 +18,14 @@ const USAGE: &str = "usage: cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|a
                                [--transport NAME] [--soak SECONDS] [--limit SECONDS] [--logs DIR]
        cargo xtask bench corosync [--quick] [--markdown] [OPTIONS]; --help lists them";
 
+/// The package with all benchmarks, and its only program.
+const PROGRAM: &str = "benchmarks";
+
 /// Packages whose speed ours is compared with.
 const REFERENCES: &[&str] = &["libqb100", "libqb-dev", "corosync", "pacemaker", "libxml2"];
 
-/// `cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|all] [--markdown]`, and `cluster`, `attributes`,
-/// `failover`, `remote`, `scale`, `corosync` and `sched` with options of their own.
+/// `cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|all] [--markdown]`, and `cluster`,
+/// `attributes`, `failover`, `remote`, `scale`, `corosync` and `sched` with options of their own.
 ///
 /// # Errors
 /// When a benchmark cannot be built or fails.
@@ -56,34 +59,29 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         _ => return Err(Failure::new(USAGE)),
     };
     println!("{}", machine());
+    let programs = Profile::Release.directory(workspace);
     let wants = |name: &str| wanted == "all" || wanted == name;
     if wants("ipc") {
         println!("\n## IPC compared with libqb (`cargo xtask bench ipc`)\n");
-        run_program(&mut ipc_bench(workspace, &markdown))?;
+        run_program(benchmark(workspace, "ipc", None)?.args(&markdown))?;
     }
     if wants("xml") {
         println!("\n## XML compared with libxml2 (`cargo xtask bench xml`)\n");
-        run_program(&mut compare_bench(workspace, "xml_bench"))?;
+        run_program(&mut benchmark(workspace, "xml", None)?)?;
     }
     if wants("cib") {
         println!("\n## CIB changes compared with Pacemaker (`cargo xtask bench cib`)\n");
-        let mut build = workspace.cargo();
-        run_program(build.args(["build", "--locked", "--release", "--package", "pcmk-tools"]))?;
-        let tools = workspace.target().join("release/pcmk-tools");
-        run_program(compare_bench(workspace, "cib_bench").arg("--").arg(tools))?;
+        let mut bench = benchmark(workspace, "cib", Some("pcmk-tools"))?;
+        run_program(bench.arg(programs.join("pcmk-tools")))?;
     }
     if wants("cib-tools") {
         println!("\n## CIB tools compared with Pacemaker (`cargo xtask bench cib-tools`)\n");
-        let mut build = workspace.cargo();
-        run_program(build.args(["build", "--locked", "--release", "-p", "pcmk-tools"]))?;
-        let tools = workspace.target().join("release/pcmk-tools");
-        run_program(compare_bench(workspace, "tools_bench").arg("--").arg(tools))?;
+        let mut bench = benchmark(workspace, "cib-tools", Some("pcmk-tools"))?;
+        run_program(bench.arg(programs.join("pcmk-tools")))?;
     }
     if wants("execd") {
         println!("\n## The executor compared with Pacemaker (`cargo xtask bench execd`)\n");
-        build_benchmark(workspace, "exec-bench", "pacemaker-daemons")?;
-        let programs = workspace.target().join("release");
-        let mut bench = workspace.program(&programs.join("exec-bench"));
+        let mut bench = benchmark(workspace, "execd", Some("pacemaker-daemons"))?;
         run_program(bench.arg("--ours").arg(programs.join("pacemaker-execd")))?;
     }
     if wants("sim") {
@@ -99,9 +97,8 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 /// The membership daemon beside Corosync's, on real nodes.
 fn ring_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
     let dist = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
-    build_benchmark(workspace, "ring-bench", "lab")?;
-    let programs = workspace.target().join("release");
-    let mut bench = workspace.program(&programs.join("ring-bench"));
+    let mut bench = benchmark(workspace, "corosync", Some("lab"))?;
+    let programs = Profile::Release.directory(workspace);
     bench.arg("--lab").arg(programs.join("lab")).arg("--dist").arg(dist);
     bench.arg("--client").arg(programs.join("ring-bench-load")).args(options);
     run_program(&mut bench)
@@ -110,43 +107,43 @@ fn ring_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> 
 /// Whole clusters beside Debian's, on real nodes.
 fn cluster_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
     let dist = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
-    let mut lab = workspace.cargo();
-    lab.args(["run", "--locked", "--package", "lab", "--bin", "lab", "--", "bench"]);
-    run_program(lab.args(options).arg("--dist").arg(dist))
+    run_program(cluster_command(workspace)?.args(options).arg("--dist").arg(dist))
+}
+
+/// Builds the lab and the benchmarks, and returns the command `benchmarks cluster`. These two only
+/// drive the measured programs, so they use the dev profile.
+///
+/// # Errors
+/// When they do not build.
+pub(crate) fn cluster_command(workspace: &Workspace) -> Result<Command, Failure> {
+    let mut build = workspace.cargo();
+    build.args(["build", "--locked", "-p", "lab", "--bin", "lab"]);
+    run_program(build.args(["-p", PROGRAM, "--bin", PROGRAM]))?;
+    let mut command = workspace.program(&Profile::Dev.directory(workspace).join(PROGRAM));
+    command.arg("cluster");
+    Ok(command)
 }
 
 /// The scheduler beside Pacemaker's, on generated clusters.
 fn sched_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
-    build_benchmark(workspace, "sched-bench", "pcmk-tools")?;
-    let programs = workspace.target().join("release");
+    let mut bench = benchmark(workspace, "sched", Some("pcmk-tools"))?;
+    let programs = Profile::Release.directory(workspace);
     // The name by which it is called says which tool it is.
     let ours = programs.join("crm_simulate");
     let _ = std::fs::remove_file(&ours);
     std::os::unix::fs::symlink("pcmk-tools", &ours)?;
-    let mut bench = workspace.program(&programs.join("sched-bench"));
     run_program(bench.arg(ours).args(options))
 }
 
-/// Builds one program of the `benchmarks` package, and the package whose programs it runs.
-fn build_benchmark(workspace: &Workspace, benchmark: &str, package: &str) -> Result<(), Failure> {
-    let mut build = workspace.cargo();
-    build.args(["build", "--locked", "--release", "-p", "benchmarks", "--bin", benchmark]);
-    run_program(&mut build)?;
-    run_program(workspace.cargo().args(["build", "--locked", "--release", "-p", package]))
-}
-
-fn ipc_bench(workspace: &Workspace, args: &[String]) -> Command {
-    let mut command = workspace.cargo();
-    command.args(["run", "--locked", "--release", "--package", "qb-ipc"]);
-    command.args(["--example", "ipc_bench", "--"]).args(args);
-    command
-}
-
-fn compare_bench(workspace: &Workspace, example: &str) -> Command {
-    let mut command = workspace.cargo();
-    command.args(["run", "--locked", "--release", "--package", "benchmarks"]);
-    command.args(["--example", example]);
-    command
+/// Builds the benchmarks and the package whose programs the subcommand `name` runs, in the release
+/// profile. Returns the command without its arguments.
+fn benchmark(workspace: &Workspace, name: &str, package: Option<&str>) -> Result<Command, Failure> {
+    for package in [PROGRAM].into_iter().chain(package) {
+        run_program(workspace.cargo().args(["build", "--locked", "--release", "-p", package]))?;
+    }
+    let mut command = workspace.program(&Profile::Release.directory(workspace).join(PROGRAM));
+    command.arg(name);
+    Ok(command)
 }
 
 /// One paragraph: processor, cores, kernel, and the packages compared with.

@@ -1,6 +1,7 @@
 //! `cargo xtask lab`: builds the lab and hands the arguments on. Where our own
 //! programs are asked for, it lays them out first and says where they are.
 
+use crate::bench;
 use crate::dist::{self, Profile};
 use crate::package::{self, Format};
 use crate::run::{Failure, hand_over};
@@ -15,6 +16,9 @@ pub(crate) const DIST_VARIABLE: &str = "SYSTOLE_DIST";
 /// # Errors
 /// When our programs do not build, or the lab cannot be started.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
+    if let Some((_, options)) = args.split_first().filter(|(name, _)| *name == "bench") {
+        return hand_over(bench::cluster_command(workspace)?.args(options));
+    }
     let mut command = workspace.cargo();
     command.args(["run", "--locked", "--package", "lab", "--bin", "lab", "--"]).args(args);
     if wants_ours(args) && args.windows(2).any(|pair| pair == ["--kind", "libvirt"]) {

@@ -1,39 +1,40 @@
-//! How many changes of the configuration a second three nodes make: our CIB manager
-//! on all of them beside Debian's, both on Debian's corosync, by connections that
-//! stay.
+//! `benchmarks cib-changes PROGRAM [KB [SECONDS]]`: configuration changes per second on three
+//! nodes, with the CIB manager `PROGRAM` and with Debian's. Both run on Debian's Corosync, and the
+//! clients keep their connections open. It needs root.
 //!
-//! `cargo run --release -p benchmarks --example changes -- PROGRAM [KB [SECONDS]]`;
-//! with `client NUMBER SECONDS` it is one of the clients. Needs root.
+//! `benchmarks cib-changes client NUMBER SECONDS` is one of those clients.
 
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
-use compare::based::{Folder, REFERENCE};
+use compare::based::REFERENCE;
 use ha_xml::Document;
 use pcmk_client::cib::{Channel, Client};
 use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::LegacyCode;
+use tempfile::TempDir;
+
+use crate::Outcome;
+use crate::common::dummy_cib;
+
+pub(crate) const NAME: &str = "cib-changes";
 
 const NODES: usize = 3;
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/changes/ring-of-three.sh");
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/cib_changes/ring-of-three.sh");
 const PATIENCE: Duration = Duration::from_secs(90);
 
-fn main() {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+pub(crate) fn run(args: &[String]) -> Outcome {
+    let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let number = |at: usize, default| words.get(at).map_or(Some(default), |n| n.parse().ok());
-    let done = match (words.first(), number(1, 1000), number(2, 4)) {
+    match (words.first(), number(1, 1000), number(2, 4)) {
         (Some(&"client"), Some(client), Some(seconds)) => write(client, seconds),
         (Some(program), Some(kb), Some(seconds)) => measure(program.as_ref(), kb, seconds),
         _ => Err("which pacemaker-based is to be measured beside Debian's?".into()),
-    };
-    if let Err(why) = done {
-        eprintln!("changes: {why}");
-        std::process::exit(1);
-    }
+    }?;
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Changes one value again and again; prints how often.
@@ -86,7 +87,7 @@ fn measure(ours: &Path, kb: u64, seconds: u64) -> Result<(), String> {
 
 /// Three nodes.
 struct Ring {
-    folder: Folder,
+    directory: TempDir,
     process: Child,
 }
 
@@ -101,16 +102,16 @@ struct Run {
 impl Ring {
     fn start(program: &Path, kb: u64) -> Result<Self, String> {
         let text = |why: std::io::Error| why.to_string();
-        let folder = Folder::new().map_err(text)?;
-        fs::write(folder.path().join("cib.xml"), cib(kb)).map_err(text)?;
+        let directory = TempDir::new().map_err(text)?;
+        fs::write(directory.path().join("cib.xml"), dummy_cib(kb)).map_err(text)?;
         let client = std::env::current_exe().map_err(text)?;
-        fs::copy(client, folder.path().join("client")).map_err(text)?;
+        fs::copy(client, directory.path().join("client")).map_err(text)?;
         let mut command = Command::new("unshare");
         command.args(["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]);
-        command.args(["bash", SCRIPT]).arg(folder.path()).arg(program).stdin(Stdio::null());
+        command.args(["bash", SCRIPT]).arg(directory.path()).arg(program).stdin(Stdio::null());
         command.env("PCMK_logfile", "none").env("PCMK_logfacility", "none");
         let process = command.stdout(Stdio::null()).spawn().map_err(text)?;
-        let mut ring = Self { folder, process };
+        let mut ring = Self { directory, process };
         for node in 1..=NODES {
             ring.wait_for(&format!("ready.{node}"))?;
         }
@@ -118,7 +119,7 @@ impl Ring {
     }
 
     fn wait_for(&mut self, name: &str) -> Result<PathBuf, String> {
-        let path = self.folder.path().join(name);
+        let path = self.directory.path().join(name);
         let end = Instant::now() + PATIENCE;
         while !path.exists() {
             if Instant::now() > end || self.process.try_wait().is_ok_and(|ended| ended.is_some()) {
@@ -138,28 +139,10 @@ impl Drop for Ring {
     }
 }
 
-/// A CIB of about this size, of resources.
-fn cib(kb: u64) -> String {
-    let mut cib = String::from(
-        "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" \
-         admin_epoch=\"0\"><configuration><crm_config/><nodes/><resources>",
-    );
-    let mut number = 0;
-    while u64::try_from(cib.len()).is_ok_and(|len| len < kb * 1000) {
-        number += 1;
-        cib += &format!(
-            "<primitive id=\"r{number}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\">\
-             <meta_attributes id=\"r{number}-m\"><nvpair id=\"r{number}-m-p\" name=\"priority\" \
-             value=\"1\"/></meta_attributes></primitive>"
-        );
-    }
-    cib + "</resources><constraints/></configuration></cib>"
-}
-
 impl Ring {
     /// Has every node do a line, and returns what each printed.
     fn each(&self, line: impl Fn(usize) -> String) -> Result<Vec<String>, String> {
-        let path = |name: &str, node: usize| self.folder.path().join(format!("{name}.{node}"));
+        let path = |name: &str, node: usize| self.directory.path().join(format!("{name}.{node}"));
         let text = |why: std::io::Error| why.to_string();
         for node in 1..=NODES {
             let _ = fs::remove_file(path("done", node));
@@ -199,7 +182,7 @@ impl Ring {
         let said = self.each(|node| {
             let of_node = (0..clients).filter(|client| client % NODES + 1 == node);
             let starts = of_node.map(|client| {
-                format!("/run/shared/client client {client} {seconds} & pids=\"$pids $!\"; ")
+                format!("/run/shared/client {NAME} client {client} {seconds} & pids=\"$pids $!\"; ")
             });
             format!("pids=; {} for pid in $pids; do wait $pid; done", starts.collect::<String>())
         })?;

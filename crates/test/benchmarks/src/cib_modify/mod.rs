@@ -1,13 +1,16 @@
-//! Changes of the CIB beside Pacemaker's in one run: `cargo xtask bench cib`.
+//! `benchmarks cib [PCMK_TOOLS]`: the CPU time of one CIB change, compared with libcib's in the
+//! same run. Given the path of `pcmk-tools`, it also times complete runs of `cibadmin`.
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
+use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
 use cib::{Call, Cib, Operation};
 use ha_xml::Document;
-use nix::time::{ClockId, clock_gettime};
 use pcmk_types::FeatureSet;
+
+use crate::Outcome;
+use crate::common::{compile_reference, cpu_time, print_row};
 
 /// Debian 12 knows no newer one.
 const NEWEST: schema::Version = schema::Version::new(3, 9);
@@ -16,20 +19,27 @@ const CONFIGURATION: &str = "<nvpair id='rsc4-ia-param1' value='%d'/>";
 const STATUS: &str = "<node_state id='5'><lrm id='5'><lrm_resources><lrm_resource id='rsc4'>\
     <lrm_rsc_op id='rsc4_last_0' rc-code='%d'/></lrm_resource></lrm_resources></lrm></node_state>";
 
-fn main() {
-    let folder = std::env::temp_dir().join(format!("cib-bench-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).expect("a folder");
-    let reference = build_reference(&folder);
+pub(crate) fn run(args: &[String]) -> Outcome {
+    let directory = tempfile::tempdir()?;
+    let directory = directory.path();
+    let reference = compile_reference(
+        directory,
+        include_str!("libcib.c"),
+        &["-l:libcib.so.27", "-l:libcrmcommon.so.34"],
+    );
+    if reference.is_none() {
+        println!("libxml2-dev, pacemaker 2.1.5 or a C compiler is missing: ours alone\n");
+    }
     // The program of all tools, which goes by the name that it is called by.
-    let cibadmin = std::env::args().nth(1).map(|tools| {
-        let link = folder.join("cibadmin");
+    let cibadmin = args.first().map(|tools| {
+        let link = directory.join("cibadmin");
         std::os::unix::fs::symlink(tools, &link).expect("a link");
         link
     });
     println!("| CIB | change | ours | Pacemaker 2.1.5 | ratio |\n|---:|---|---:|---:|---:|");
     for size in [90_000, 910_000, 9_000_000] {
         let text = compare::xml::cib::sized(size);
-        let path = folder.join("cib.xml");
+        let path = directory.join("cib.xml");
         std::fs::write(&path, &text).expect("a file");
         let rounds = if size > 5_000_000 { 10 } else { 30 };
         let theirs = reference.as_ref().map(|program| run_reference(program, &path, rounds));
@@ -43,13 +53,13 @@ fn main() {
         {
             let ours = (1..=1000).map(|round| change(&mut cib, section, input, round)).min();
             let ours = ours.unwrap_or_default().as_secs_f64() * 1e6;
-            row(text.len(), what, ours, theirs.as_ref().map(|theirs| theirs[at]), "us");
+            print_row(text.len(), what, ours, theirs.as_ref().map(|theirs| theirs[at]), "us");
         }
         if let Some(cibadmin) = &cibadmin {
             tools(cibadmin, &path, text.len());
         }
     }
-    std::fs::remove_dir_all(&folder).expect("the folder");
+    Ok(ExitCode::SUCCESS)
 }
 
 /// One change, validated, counted, with its patchset; what the caller holds of
@@ -66,9 +76,9 @@ fn change(cib: &mut Cib, section: &str, input: &str, round: usize) -> Duration {
         newest_schema: NEWEST,
         ..Call::new(Operation::Modify)
     };
-    let start = cpu();
+    let start = cpu_time();
     let outcome = cib.perform(&call);
-    let used = cpu() - start;
+    let used = cpu_time() - start;
     assert!(outcome.is_ok() && outcome.patch.is_some(), "{:?}", outcome.reason);
     used
 }
@@ -90,39 +100,7 @@ fn tools(ours: &Path, file: &Path, size: usize) {
             };
             (0..7).map(|_| run()).min().unwrap_or_default().as_secs_f64() * 1e3
         };
-        row(size, what, best(ours), Some(best(Path::new("cibadmin"))), "ms");
-    }
-}
-
-/// What the process has used: other load of the machine counts little.
-fn cpu() -> Duration {
-    let now = clock_gettime(ClockId::CLOCK_PROCESS_CPUTIME_ID).expect("the clock is there");
-    Duration::from(now)
-}
-
-fn row(size: usize, what: &str, ours: f64, theirs: Option<f64>, unit: &str) {
-    let (theirs, ratio) = match theirs {
-        Some(theirs) => (format!("{theirs:.0} {unit}"), format!("{:.1}", theirs / ours)),
-        None => ("-".to_owned(), "-".to_owned()),
-    };
-    println!("| {:.2} MB | {what} | {ours:.1} {unit} | {theirs} | {ratio} |", size as f64 / 1e6);
-}
-
-fn build_reference(folder: &Path) -> Option<PathBuf> {
-    let source = folder.join("libcib.c");
-    std::fs::write(&source, include_str!("libcib.c")).expect("a file");
-    let program = folder.join("libcib");
-    let built = Command::new("cc")
-        .args(["-O2", "-I/usr/include/libxml2", "-o"])
-        .args([&program, &source])
-        .args(["-l:libcib.so.27", "-l:libcrmcommon.so.34", "-lxml2"])
-        .status();
-    match built {
-        Ok(status) if status.success() => Some(program),
-        _ => {
-            println!("libxml2-dev, pacemaker 2.1.5 or a C compiler is missing: ours alone\n");
-            None
-        }
+        print_row(size, what, best(ours), Some(best(Path::new("cibadmin"))), "ms");
     }
 }
 

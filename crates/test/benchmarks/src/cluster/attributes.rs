@@ -1,4 +1,4 @@
-//! `lab bench attributes`: how many updates `attrd_updater` gets done, and how long it
+//! `benchmarks attributes`: how many updates `attrd_updater` gets done, and how long it
 //! takes until all nodes have a value, on Debian's stack and on ours in turn.
 //!
 //! Who sets and who watches hold their connections open, and read the same clock. What
@@ -7,22 +7,25 @@
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Child, Stdio};
+use std::process::{Child, ExitCode, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use ha_xml::{Document, NodeRef};
+use lab::Lab;
+use lab::Spec;
+use lab::layout::MachineLock;
+use lab::mix::Mix;
+use lab::{journal, procs, requirements};
 use pcmk_client::cib::Channel;
 use pcmk_proto::cib::{Call, CallOptions};
 
-use super::{Options, median};
-use crate::client::Lab;
-use crate::layout::MachineLock;
-use crate::mix::Mix;
-use crate::spec::Spec;
-use crate::{NODE_PROGRAM, journal, procs, requirements};
+use super::{NODES, Options, install_client, median};
+use crate::Outcome;
 
-const NODES: u32 = 3;
+/// The subcommand of the clients that run inside nodes.
+pub(crate) const CLIENT: &str = "__attributes";
+
 /// Runs of `attrd_updater`, one after the other.
 const UPDATES: u32 = 200;
 /// Values whose way to all nodes is measured.
@@ -57,8 +60,8 @@ const ROWS: &[(&str, &str, bool)] = &[
 type Values = BTreeMap<&'static str, Vec<f64>>;
 
 /// Measures both stacks and prints the table.
-pub(crate) fn run(program: &Path, options: &Options) -> Result<bool, String> {
-    requirements::check(crate::Kind::Light)?;
+pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
+    requirements::check(lab::Kind::Light)?;
     let _machine = MachineLock::acquire()?;
     let own_tool = options.dist.join("usr/sbin/attrd_updater").to_string_lossy().into_owned();
     let stacks =
@@ -73,7 +76,7 @@ pub(crate) fn run(program: &Path, options: &Options) -> Result<bool, String> {
         }
     }
     print(&both);
-    Ok(true)
+    Ok(())
 }
 
 fn measure(
@@ -86,6 +89,7 @@ fn measure(
     let mut spec = Spec::new(NODES);
     (spec.mix, spec.dist) = (mix.clone(), Some(options.dist.clone()));
     let lab = Lab::start(program, None, spec)?;
+    let client = install_client(&lab).map_err(text)?;
     lab.start_stack(&(1..=NODES).collect::<Vec<_>>())?;
     let online = || lab.run_in(1, &["crm_mon", "-1"]).is_ok_and(|s| s.contains("[ n1 n2 n3 ]"));
     if !procs::wait_until(PATIENCE, online) {
@@ -96,7 +100,7 @@ fn measure(
     note(OWN, rate(&lab, tool)?);
     note(DEBIANS, rate(&lab, "/usr/sbin/attrd_updater")?);
     // One after the other: watchers of both would keep the processors busy.
-    let (told, written) = (ways(&lab, ATTRD)?, ways(&lab, CIB)?);
+    let (told, written) = (ways(&lab, &client, ATTRD)?, ways(&lab, &client, CIB)?);
     note(TOLD, share(&told, 0.5));
     note(TOLD_LATE, share(&told, 0.9));
     note(WRITTEN, share(&written, 0.5));
@@ -115,9 +119,9 @@ fn rate(lab: &Lab, tool: &str) -> Result<f64, String> {
 }
 
 /// For each value the time, in ms, until it was seen in this place on the last node.
-fn ways(lab: &Lab, place: &str) -> Result<Vec<f64>, String> {
+fn ways(lab: &Lab, program: &str, place: &str) -> Result<Vec<f64>, String> {
     let start = |node: u32, role: &str| -> Result<Child, String> {
-        let words = [NODE_PROGRAM, "__attributes", role, place].map(String::from);
+        let words = [program, CLIENT, role, place].map(String::from);
         let mut command = lab.command_in(node, &words)?;
         command.stdin(Stdio::null()).stdout(Stdio::piped());
         command.spawn().map_err(|e| format!("{role}: {e}"))
@@ -173,14 +177,15 @@ fn share(values: &[f64], part: f64) -> f64 {
     sorted.get(index).copied().unwrap_or(f64::NAN)
 }
 
-/// Inside a node: `lab __attributes set|watch attrd|cib`.
-pub(crate) fn main(args: &[String]) -> Result<(), String> {
+/// Inside a node: `benchmarks __attributes set|watch attrd|cib`.
+pub(crate) fn run_client(args: &[String]) -> Outcome {
     match args {
         [role, place] if role == "set" => set(place),
         [role, place] if role == "watch" && place == ATTRD => watch(told()?),
         [role, place] if role == "watch" && place == CIB => watch(written()?),
         _ => Err(format!("__attributes: {args:?}")),
-    }
+    }?;
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Sets the values, and says when.

@@ -5,12 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use lab::Lab;
+use lab::NODE_SHARE;
+use lab::Spec;
+use lab::mix::{Mix, REMOTED, Stack};
 use sansio::observe::Event;
-
-use crate::NODE_SHARE;
-use crate::client::Lab;
-use crate::mix::{Mix, REMOTED, Stack};
-use crate::spec::Spec;
 
 /// The log of a node's Pacemaker daemons.
 pub(super) const LOG: &str = "/var/log/pacemaker/pacemaker.log";
@@ -149,11 +148,11 @@ impl Drop for BenchCluster {
     fn drop(&mut self) {
         let Some(prefix) = &self.log_prefix else { return };
         for &node in self.members() {
-            let log = self.lab.dir().node(node).join("disk").join(LOG.trim_start_matches('/'));
+            let log = self.lab.pacemaker_log(node);
             let copy = format!("{}-n{node}.log", prefix.display());
             let directory = fs::create_dir_all(prefix.parent().unwrap_or(prefix));
             if let Err(e) = directory.and_then(|()| fs::copy(log, &copy)) {
-                eprintln!("lab: cannot save {copy}: {e}");
+                eprintln!("benchmarks: cannot save {copy}: {e}");
             }
         }
     }

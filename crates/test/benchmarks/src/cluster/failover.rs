@@ -1,13 +1,14 @@
-//! `lab bench failover`: both stacks with `totem.fast_failover`, which upstream ignores.
+//! `benchmarks failover`: both stacks with `totem.fast_failover`, which upstream ignores.
 
 use std::path::Path;
 
+use lab::layout::MachineLock;
+use lab::mix::Mix;
+use lab::requirements;
 use sansio::observe::Event;
 
-use super::{HEAD, Options, Site, lose, median, seconds};
-use crate::layout::MachineLock;
-use crate::mix::Mix;
-use crate::requirements;
+use super::lifecycle::{HEAD, Site, lose};
+use super::{Options, median, seconds};
 
 const ROWS: [&str; 3] = [
     "Power loss until the service runs elsewhere",
@@ -16,8 +17,8 @@ const ROWS: [&str; 3] = [
 ];
 
 /// Measures both stacks and prints the table.
-pub(crate) fn run(program: &Path, options: &Options) -> Result<bool, String> {
-    requirements::check(crate::Kind::Light)?;
+pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
+    requirements::check(lab::Kind::Light)?;
     let _machine = MachineLock::acquire()?;
     let (mut upstream, mut systole) = (Vec::new(), Vec::new());
     for _ in 0..options.rounds {
@@ -31,7 +32,7 @@ pub(crate) fn run(program: &Path, options: &Options) -> Result<bool, String> {
         let (slow, fast) = (median(&theirs), median(&ours));
         println!("| {name} | {slow:.2} {theirs:.2?} | {fast:.2} {ours:.2?} | {:.2} |", fast / slow);
     }
-    Ok(true)
+    Ok(())
 }
 
 fn measure(program: &Path, options: &Options, mix: &Mix) -> Result<[f64; 3], String> {

@@ -1,4 +1,4 @@
-//! `lab bench remote`: Pacemaker Remote on upstream's stack and on Systole in turn.
+//! `benchmarks remote`: Pacemaker Remote on upstream's stack and on Systole in turn.
 //!
 //! docs/BENCHMARKS.md describes the method. No figure is asserted, and a stack that misses a time
 //! limit gets that as its result.
@@ -10,20 +10,23 @@ mod report;
 mod scale;
 mod single;
 
-use std::path::Path;
+use std::process::ExitCode;
 
-use crate::layout::MachineLock;
-use crate::requirements;
+use lab::layout::MachineLock;
+use lab::requirements;
+
+use crate::Outcome;
 use cluster::Setup;
 use options::{Options, Part};
 use report::Report;
 
-pub(crate) use frozen::ping_client;
+pub(crate) use frozen::{PING_CLIENT, run_ping_client};
 
-/// Runs the benchmark and prints its table. The result is false if a part could not be measured.
-pub(crate) fn run(program: &Path, args: &[String]) -> Result<bool, String> {
+/// Runs the benchmark and prints its table. It fails if a part could not be measured.
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = Options::parse(args)?;
-    requirements::check(crate::Kind::Light)?;
+    let program = &super::lab_program()?;
+    requirements::check(lab::Kind::Light)?;
     let _machine = MachineLock::acquire()?;
     let mut report = Report::default();
     let mut is_complete = true;
@@ -50,5 +53,5 @@ pub(crate) fn run(program: &Path, args: &[String]) -> Result<bool, String> {
         stacks.reverse();
     }
     print!("{}", report.render(&options.sizes));
-    Ok(is_complete)
+    Ok(if is_complete { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

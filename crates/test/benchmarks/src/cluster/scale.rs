@@ -1,18 +1,21 @@
-//! `lab bench scale`: a running cluster with many resources. docs/BENCHMARKS.md has the method.
+//! `benchmarks scale`: a running cluster with many resources. docs/BENCHMARKS.md has the method.
 
 mod options;
 mod usage;
 
 use std::fs;
 use std::path::Path;
+use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use super::cluster::{BenchCluster, POLL_INTERVAL};
-use crate::layout::MachineLock;
-use crate::mix::Stack;
-use crate::procs::wait_until;
-use crate::spec::Spec;
-use crate::{NODE_SHARE, requirements};
+use lab::Spec;
+use lab::layout::MachineLock;
+use lab::mix::Stack;
+use lab::procs::wait_until;
+use lab::{NODE_SHARE, requirements};
+
+use super::bench_cluster::{BenchCluster, POLL_INTERVAL};
+use crate::Outcome;
 use options::{ClusterSize, Options};
 use usage::{Usage, breakdown};
 
@@ -22,10 +25,11 @@ const SOAK_PAUSE: Duration = Duration::from_secs(3);
 /// Memory is measured after the cluster has been idle for this long.
 const REST: Duration = Duration::from_secs(5);
 
-/// Prints the figures as they are measured. The result is false if a cluster did not converge.
-pub(crate) fn run(program: &Path, args: &[String]) -> Result<bool, String> {
+/// Prints the figures as they are measured. It fails if a cluster did not converge.
+pub(crate) fn run(args: &[String]) -> Outcome {
     let options = Options::parse(args)?;
-    requirements::check(crate::Kind::Light)?;
+    let program = &super::lab_program()?;
+    requirements::check(lab::Kind::Light)?;
     let _machine = MachineLock::acquire()?;
     let mut is_complete = true;
     for size in &options.sizes {
@@ -44,7 +48,7 @@ pub(crate) fn run(program: &Path, args: &[String]) -> Result<bool, String> {
             );
         }
     }
-    Ok(is_complete)
+    Ok(if is_complete { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Returns the seconds of the start and of the refresh, and the memory.

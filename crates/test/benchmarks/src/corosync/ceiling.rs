@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use crypto::knet_envelope::KnetEnvelope;
 use crypto::{Authkey, Cipher, Hash};
 
-use crate::ring::NODES;
+use super::ring::NODES;
 
 /// The clear text of a full packet on Ethernet.
 const PACKET_LEN: usize = 1400;
@@ -15,7 +15,7 @@ const WINDOW: Duration = Duration::from_secs(1);
 
 /// One node seals each packet, and all others open it. The nodes share the machine, so every core
 /// does that work at once.
-pub(crate) fn megabytes_per_second() -> Result<f64, String> {
+pub(super) fn megabytes_per_second() -> Result<f64, String> {
     let key = Authkey::from_bytes(&(0..=255).collect::<Vec<u8>>()).map_err(|e| e.to_string())?;
     let cores = thread::available_parallelism().map_err(|e| e.to_string())?.get();
     let packets: Option<usize> = thread::scope(|scope| {

@@ -5,6 +5,6 @@ use std::time::Duration;
 use nix::time::{ClockId, clock_gettime};
 
 /// The time since an arbitrary moment before.
-pub(crate) fn now() -> Duration {
+pub(super) fn now() -> Duration {
     clock_gettime(ClockId::CLOCK_MONOTONIC).map(Duration::from).unwrap_or_default()
 }

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use lab::Stack;
 
-use crate::clock;
-use crate::options::Options;
-use crate::ring::{ALL, NODES, Ring};
+use super::clock;
+use super::options::Options;
+use super::ring::{ALL, NODES, Ring};
 
 /// Sizes whose latency is measured.
-pub(crate) const PING_SIZES: [usize; 3] = [64, 1 << 10, 40_000];
+pub(super) const PING_SIZES: [usize; 3] = [64, 1 << 10, 40_000];
 
 /// The node that is killed or leaves; not the one that forms rings.
 const VICTIM: u32 = NODES;
@@ -25,38 +25,38 @@ const PHASE: Duration = Duration::from_micros(18_200);
 
 /// Deliveries of one load, per node and second.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Rate {
-    pub(crate) messages: f64,
-    pub(crate) megabytes: f64,
+pub(super) struct Rate {
+    pub(super) messages: f64,
+    pub(super) megabytes: f64,
     /// Processor time of all three daemons for one message that all deliver, in µs.
-    pub(crate) daemons_us: f64,
+    pub(super) daemons_us: f64,
     /// The same of the three clients.
-    pub(crate) clients_us: f64,
+    pub(super) clients_us: f64,
     /// Longest time without a delivery on any node.
-    pub(crate) gap: Duration,
+    pub(super) gap: Duration,
 }
 
 /// Everything measured of one stack.
-pub(crate) struct Measured {
-    pub(crate) stack: Stack,
+pub(super) struct Measured {
+    pub(super) stack: Stack,
     /// By size and number of writers.
-    pub(crate) rates: BTreeMap<(usize, u32), Vec<Rate>>,
+    pub(super) rates: BTreeMap<(usize, u32), Vec<Rate>>,
     /// Median and 99th percentile, by size.
-    pub(crate) pings: BTreeMap<usize, Vec<(Duration, Duration)>>,
+    pub(super) pings: BTreeMap<usize, Vec<(Duration, Duration)>>,
     /// From the start of all daemons to the complete ring.
-    pub(crate) cold_starts: Vec<Duration>,
+    pub(super) cold_starts: Vec<Duration>,
     /// From kill or leave to what clients are told, by the words of the report.
-    pub(crate) changes: BTreeMap<&'static str, Vec<Duration>>,
+    pub(super) changes: BTreeMap<&'static str, Vec<Duration>>,
     /// Share of a processor, of each node.
-    pub(crate) idle: Vec<f64>,
+    pub(super) idle: Vec<f64>,
     /// Bytes, of each node: of an idle ring, and after the loads.
-    pub(crate) pss_idle: Vec<u64>,
-    pub(crate) pss_loaded: Vec<u64>,
+    pub(super) pss_idle: Vec<u64>,
+    pub(super) pss_loaded: Vec<u64>,
 }
 
 impl Measured {
     /// Nothing yet.
-    pub(crate) fn new(stack: Stack) -> Self {
+    pub(super) fn new(stack: Stack) -> Self {
         Self {
             stack,
             rates: BTreeMap::new(),
@@ -70,7 +70,7 @@ impl Measured {
     }
 
     /// How the report calls the stack.
-    pub(crate) fn name(&self) -> &'static str {
+    pub(super) fn name(&self) -> &'static str {
         match self.stack {
             Stack::Reference => "corosync",
             Stack::Ours => "ours",
@@ -79,7 +79,7 @@ impl Measured {
 }
 
 /// Throughput and latency.
-pub(crate) fn load(options: &Options, ring: &Ring, to: &mut Measured) -> Result<(), String> {
+pub(super) fn load(options: &Options, ring: &Ring, to: &mut Measured) -> Result<(), String> {
     for size in PING_SIZES.into_iter().filter(|_| options.pings > 0) {
         let took = ring.ping(size, options.pings)?;
         to.pings.entry(size).or_default().push(took);
@@ -119,14 +119,14 @@ fn rate(options: &Options, ring: &Ring, size: usize, writers: u32) -> Result<Rat
     })
 }
 
-pub(crate) fn formation(options: &Options, ring: &Ring, to: &mut Measured) -> Result<(), String> {
+pub(super) fn formation(options: &Options, ring: &Ring, to: &mut Measured) -> Result<(), String> {
     eprintln!("cold starts: {}", to.name());
     to.cold_starts = (0..options.changes).map(|_| ring.cold_start()).collect::<Result<_, _>>()?;
     Ok(())
 }
 
 /// Rings formed anew without a node that was killed, or has left.
-pub(crate) fn membership(options: &Options, ring: &Ring, to: &mut Measured) -> Result<(), String> {
+pub(super) fn membership(options: &Options, ring: &Ring, to: &mut Measured) -> Result<(), String> {
     for change in 0..options.changes {
         eprintln!("membership change {} of {}: {}", change + 1, options.changes, to.name());
         for (how, signal, quorum, group) in [
@@ -163,7 +163,7 @@ fn without_victim(ring: &Ring, signal: i32, change: u32) -> Result<(Duration, Du
 }
 
 /// Both rings do nothing at the same time.
-pub(crate) fn idle(
+pub(super) fn idle(
     options: &Options,
     rings: &[Ring; 2],
     to: &mut [Measured; 2],

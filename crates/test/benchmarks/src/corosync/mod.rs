@@ -1,10 +1,9 @@
-//! `ring-bench`: the membership daemon beside Corosync's, on rings of three real
-//! nodes on this machine. `cargo xtask bench corosync` builds what it needs and
-//! runs it.
+//! `benchmarks corosync`: compares Systole's Corosync with upstream's, on rings of three lab nodes.
+//! `cargo xtask bench corosync` builds the programs that it needs.
 //!
-//! Both stacks have the same configuration and the same clients (`load.c`, on
-//! Debian's libcpg). Rounds alternate between them, so that what else happens on
-//! the machine meets both; what is compared is medians.
+//! Both stacks have the same configuration and the same client (`load.c`, on Debian's libcpg).
+//! Rounds alternate between them, so other load on the machine affects both, and the medians are
+//! compared.
 
 mod ceiling;
 mod clock;
@@ -16,26 +15,22 @@ mod ring;
 use std::process::ExitCode;
 
 use lab::Stack;
+
+use crate::Outcome;
 use measure::Measured;
 use options::Options;
 use ring::Ring;
 
-fn main() -> ExitCode {
-    if std::env::args_os().any(|word| word == "--help") {
+pub(crate) fn run(args: &[String]) -> Outcome {
+    if args.iter().any(|arg| arg == "--help") {
         println!("{}", options::USAGE);
-        return ExitCode::SUCCESS;
+    } else {
+        bench(&Options::parse(args)?)?;
     }
-    let outcome = Options::parse(std::env::args_os().skip(1)).and_then(|options| run(&options));
-    match outcome {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("ring-bench: {why}");
-            ExitCode::FAILURE
-        }
-    }
+    Ok(ExitCode::SUCCESS)
 }
 
-fn run(options: &Options) -> Result<(), String> {
+fn bench(options: &Options) -> Result<(), String> {
     ring::compile(&options.programs.load)?;
     let mut both = [Measured::new(Stack::Reference), Measured::new(Stack::Ours)];
     if options.wants("load") {

@@ -1,18 +1,17 @@
 //! The command line.
 
-use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::ring::{NODES, Programs};
+use super::ring::{NODES, Programs};
 
 /// What is measured, by the words of `--only`.
 const PARTS: [&str; 4] = ["load", "formation", "membership", "idle"];
 
 /// What `--help` prints, and what follows a mistake.
-pub(crate) const USAGE: &str = "\
+pub(super) const USAGE: &str = "\
 usage: cargo xtask bench corosync [OPTIONS]
-   or: ring-bench --lab PROGRAM --dist DIR --client FILE [OPTIONS]
+   or: benchmarks corosync --lab PROGRAM --dist DIR --client FILE [OPTIONS]
   --quick          two rounds of short windows, five seconds idle
   --transport NAME knet (default), udpu or udp
   --rounds N       rounds of the loads (default 5)
@@ -28,27 +27,25 @@ usage: cargo xtask bench corosync [OPTIONS]
   --markdown       tables for documentation";
 
 /// How much is measured.
-pub(crate) struct Options {
-    pub(crate) programs: Programs,
-    pub(crate) rounds: u32,
-    pub(crate) window: Duration,
-    pub(crate) pings: u32,
-    pub(crate) changes: u32,
-    pub(crate) idle: Duration,
-    pub(crate) sizes: Vec<usize>,
-    pub(crate) writers: Vec<u32>,
+pub(super) struct Options {
+    pub(super) programs: Programs,
+    pub(super) rounds: u32,
+    pub(super) window: Duration,
+    pub(super) pings: u32,
+    pub(super) changes: u32,
+    pub(super) idle: Duration,
+    pub(super) sizes: Vec<usize>,
+    pub(super) writers: Vec<u32>,
     /// Whether a client on every node receives.
-    pub(crate) all_receive: bool,
-    pub(crate) markdown: bool,
+    pub(super) all_receive: bool,
+    pub(super) markdown: bool,
     stack: Option<String>,
     only: Vec<String>,
 }
 
 impl Options {
     /// Reads the command line.
-    pub(crate) fn parse(words: impl Iterator<Item = OsString>) -> Result<Self, String> {
-        let text = |word: OsString| word.into_string().map_err(|_| "no UTF-8".to_owned());
-        let words = words.map(text).collect::<Result<Vec<_>, _>>()?;
+    pub(super) fn parse(words: &[String]) -> Result<Self, String> {
         let mut options = Self {
             programs: Programs {
                 lab: PathBuf::new(),
@@ -125,12 +122,12 @@ impl Options {
     }
 
     /// Whether the loads of this stack are measured.
-    pub(crate) fn measures(&self, stack: &str) -> bool {
+    pub(super) fn measures(&self, stack: &str) -> bool {
         self.stack.as_ref().is_none_or(|only| only == stack)
     }
 
     /// Whether a part is measured.
-    pub(crate) fn wants(&self, part: &str) -> bool {
+    pub(super) fn wants(&self, part: &str) -> bool {
         self.only.iter().any(|only| only == part)
     }
 }
@@ -152,7 +149,7 @@ mod tests {
 
     fn parsed(line: &str) -> Result<Options, String> {
         let all = format!("--lab a --dist b --client c {line}");
-        Options::parse(all.split_whitespace().map(OsString::from))
+        Options::parse(&all.split_whitespace().map(String::from).collect::<Vec<_>>())
     }
 
     #[test]
@@ -168,6 +165,6 @@ mod tests {
         for line in ["--only x", "--rounds", "--rounds x", "word"] {
             assert!(parsed(line).err().unwrap().contains("usage"), "{line}");
         }
-        assert!(Options::parse(std::iter::empty()).err().unwrap().contains("usage"));
+        assert!(Options::parse(&[]).err().unwrap().contains("usage"));
     }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::measure::{self, Measured, Rate};
-use crate::options::Options;
+use super::measure::{self, Measured, Rate};
+use super::options::Options;
 
 const THROUGHPUT_TARGET: f64 = 2.0;
 /// The target is lowered to this share of the crypto ceiling.
@@ -27,7 +27,7 @@ enum Target {
 }
 
 /// Prints everything that was measured. `ceiling` is the crypto ceiling in MB/s.
-pub(crate) fn print(options: &Options, [reference, ours]: &[Measured; 2], ceiling: f64) {
+pub(super) fn print(options: &Options, [reference, ours]: &[Measured; 2], ceiling: f64) {
     let rounds = options.rounds;
     let window = options.window.as_secs();
     let say = |text: String| println!("\n{text}\n");
@@ -36,7 +36,7 @@ pub(crate) fn print(options: &Options, [reference, ours]: &[Measured; 2], ceilin
             "Throughput: messages that each of {} nodes delivers to its client in a second; \
              median of {rounds} rounds of {window} s, and the longest time without a delivery. \
              Target: twice, or 70% of the {ceiling:.0} MB/s that aes256 and sha256 allow.",
-            crate::ring::NODES
+            super::ring::NODES
         ));
         table(options, &throughput(reference, ours, ceiling));
         say(format!(

@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use lab::{Lab, Mix, NODE_PROGRAM, NODE_SHARE, Spec, Stack, procs};
 
-use crate::clock;
+use super::clock;
 
 /// Nodes of each ring.
-pub(crate) const NODES: u32 = 3;
+pub(super) const NODES: u32 = 3;
 /// Numbers of those nodes.
-pub(crate) const ALL: [u32; NODES as usize] = [1, 2, 3];
+pub(super) const ALL: [u32; NODES as usize] = [1, 2, 3];
 /// How long a ring of three may take to form.
 const FORMS: Duration = Duration::from_secs(60);
 /// Between the start of the clients and the window in which they count.
@@ -23,40 +23,40 @@ const WARM_UP: Duration = Duration::from_millis(700);
 
 /// The programs that are needed.
 #[derive(Clone, Debug)]
-pub(crate) struct Programs {
+pub(super) struct Programs {
     /// The lab's own program.
-    pub(crate) lab: PathBuf,
+    pub(super) lab: PathBuf,
     /// The tree of our programs.
-    pub(crate) dist: PathBuf,
+    pub(super) dist: PathBuf,
     /// The client, compiled.
-    pub(crate) load: PathBuf,
+    pub(super) load: PathBuf,
     /// The transport of both stacks. The lab's knet has aes256 and sha256.
-    pub(crate) transport: String,
+    pub(super) transport: String,
 }
 
 /// A ring of one of the stacks.
-pub(crate) struct Ring {
+pub(super) struct Ring {
     lab: Lab,
 }
 
 /// What one client counted.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Counted {
+pub(super) struct Counted {
     /// Messages delivered, whoever sent them.
-    pub(crate) messages: u64,
+    pub(super) messages: u64,
     /// Their bytes.
-    pub(crate) bytes: u64,
+    pub(super) bytes: u64,
     /// The longest time without a delivery.
-    pub(crate) gap: Duration,
+    pub(super) gap: Duration,
     /// Processor time of the client since it was started.
-    pub(crate) cpu: Duration,
+    pub(super) cpu: Duration,
     /// Messages delivered since then.
-    pub(crate) all: u64,
+    pub(super) all: u64,
 }
 
 impl Ring {
     /// Starts nodes and daemons, and waits until each sees all.
-    pub(crate) fn start(programs: &Programs, stack: Stack) -> Result<Self, String> {
+    pub(super) fn start(programs: &Programs, stack: Stack) -> Result<Self, String> {
         let mut spec = Spec::new(NODES);
         spec.dist = Some(programs.dist.clone());
         spec.transport.clone_from(&programs.transport);
@@ -79,14 +79,14 @@ impl Ring {
     }
 
     /// Starts the daemon of a node, once its last one has ended.
-    pub(crate) fn start_daemon(&self, node: u32) -> Result<(), String> {
+    pub(super) fn start_daemon(&self, node: u32) -> Result<(), String> {
         self.wait_for_exit(node)?;
         self.lab.run_in(node, &[NODE_PROGRAM, "__stack", "start-corosync"]).map(drop)
     }
 
     /// Stops all daemons, starts them at the same moment, and returns the time until a client on
     /// every node has seen the complete ring.
-    pub(crate) fn cold_start(&self) -> Result<Duration, String> {
+    pub(super) fn cold_start(&self) -> Result<Duration, String> {
         for node in ALL {
             self.run(node, "pkill -x corosync")?;
         }
@@ -109,7 +109,7 @@ impl Ring {
     }
 
     /// Waits until every node sees all.
-    pub(crate) fn wait_whole(&self) -> Result<(), String> {
+    pub(super) fn wait_whole(&self) -> Result<(), String> {
         let whole = |node: &u32| {
             let said = self.run(*node, "corosync-quorumtool -s 2>&1 || true").unwrap_or_default();
             let wanted = format!("Nodes:            {NODES}");
@@ -122,14 +122,14 @@ impl Ring {
     }
 
     /// What a shell command in a node prints.
-    pub(crate) fn run(&self, node: u32, script: &str) -> Result<String, String> {
+    pub(super) fn run(&self, node: u32, script: &str) -> Result<String, String> {
         self.lab.run_in(node, &["sh", "-c", script])
     }
 
     /// Floods the ring from `writers`, while a client on every node receives, or on
     /// those that send alone. What
     /// each counted, and the processor time of all daemons together.
-    pub(crate) fn flood(
+    pub(super) fn flood(
         &self,
         size: usize,
         writers: u32,
@@ -153,7 +153,7 @@ impl Ring {
     }
 
     /// Median and 99th percentile of a message's way from a client back to it.
-    pub(crate) fn ping(&self, size: usize, count: u32) -> Result<(Duration, Duration), String> {
+    pub(super) fn ping(&self, size: usize, count: u32) -> Result<(Duration, Duration), String> {
         let client = self.load(1, &["ping", &size.to_string(), &count.to_string()])?;
         let said = finish(client)?;
         let mut took = said.trim().strip_prefix("took ").unwrap_or_default().split(' ');
@@ -162,26 +162,26 @@ impl Ring {
     }
 
     /// A client that tells of membership changes.
-    pub(crate) fn watch(&self, node: u32) -> Result<Watch, String> {
+    pub(super) fn watch(&self, node: u32) -> Result<Watch, String> {
         Watch::of(self.load(node, &["watch"])?)
     }
 
     /// Sends a node's daemon a signal; when, by the clock of all clients.
-    pub(crate) fn signal(&self, node: u32, signal: i32) -> Result<Duration, String> {
+    pub(super) fn signal(&self, node: u32, signal: i32) -> Result<Duration, String> {
         let load = format!("{NODE_SHARE}/load");
         let said = self.run(node, &format!("{load} kill $(pgrep -x corosync) {signal}"))?;
         said.trim().parse().map(Duration::from_nanos).map_err(|_| format!("kill: \"{said}\""))
     }
 
     /// Processor time of all threads of a node's daemon since its start.
-    pub(crate) fn cpu(&self, node: u32) -> Result<Duration, String> {
+    pub(super) fn cpu(&self, node: u32) -> Result<Duration, String> {
         let said = self.run(node, "cat /proc/$(pgrep -x corosync)/task/*/schedstat")?;
         let on_cpu = |line: &str| line.split(' ').next()?.parse::<u64>().ok();
         Ok(Duration::from_nanos(said.lines().filter_map(on_cpu).sum()))
     }
 
     /// Proportional set size of a node's daemon, in bytes.
-    pub(crate) fn pss(&self, node: u32) -> Result<u64, String> {
+    pub(super) fn pss(&self, node: u32) -> Result<u64, String> {
         let said = self.run(node, "grep ^Pss: /proc/$(pgrep -x corosync)/smaps_rollup")?;
         let kib = said.split_whitespace().nth(1).and_then(|n| n.parse::<u64>().ok());
         kib.map(|kib| kib * 1024).ok_or_else(|| format!("smaps_rollup: \"{said}\""))
@@ -232,7 +232,7 @@ impl Counted {
 }
 
 /// A running `load watch`.
-pub(crate) struct Watch {
+pub(super) struct Watch {
     client: Child,
     lines: Receiver<String>,
 }
@@ -253,7 +253,7 @@ impl Watch {
 
     /// When the client was first told each of `what` of so many nodes, from
     /// `after` on, in whichever order.
-    pub(crate) fn told<const N: usize>(
+    pub(super) fn told<const N: usize>(
         &self,
         what: [&str; N],
         nodes: u32,
@@ -285,8 +285,8 @@ impl Drop for Watch {
 }
 
 /// Compiles the client.
-pub(crate) fn compile(to: &Path) -> Result<(), String> {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/bin/ring-bench/load.c");
+pub(super) fn compile(to: &Path) -> Result<(), String> {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/corosync/load.c");
     let mut command = Command::new("gcc");
     command.args(["-O2", "-Wall", "-o"]).arg(to).arg(source);
     command.args(["-lcpg", "-lquorum", "-lcorosync_common"]);

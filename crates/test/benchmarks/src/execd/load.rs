@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use compare::execd::room;
 use ha_xml::Document;
 
-use crate::runs::{self, Runs};
+use super::runs::{self, Runs};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Resources with an action under way each.
@@ -21,7 +21,7 @@ const CHANGES_ONLY: u32 = 4;
 
 /// What one run has found out.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Measured {
+pub(super) struct Measured {
     /// Name and value, in the order of the table.
     values: Vec<(String, f64)>,
 }
@@ -32,13 +32,13 @@ impl Measured {
     }
 
     /// As one line.
-    pub(crate) fn line(&self) -> String {
+    pub(super) fn line(&self) -> String {
         let pair = |(name, value): &(String, f64)| format!("{name}={value}");
         format!("measured: {}", self.values.iter().map(pair).collect::<Vec<_>>().join("; "))
     }
 
     /// From such a line.
-    pub(crate) fn read(text: &str) -> Option<Self> {
+    pub(super) fn read(text: &str) -> Option<Self> {
         let line = text.lines().find_map(|line| line.strip_prefix("measured: "))?;
         let pairs = line.split("; ").map(|pair| {
             let (name, value) = pair.split_once('=')?;
@@ -48,7 +48,7 @@ impl Measured {
     }
 
     /// Value by value.
-    pub(crate) fn median(all: &[Self]) -> Self {
+    pub(super) fn median(all: &[Self]) -> Self {
         let names = all.first().map(|first| first.values.clone()).unwrap_or_default();
         let middle = |at: usize| {
             let mut values: Vec<f64> =
@@ -62,7 +62,7 @@ impl Measured {
 }
 
 /// The reference's values, ours, and ours by the reference's.
-pub(crate) fn table(reference: &Measured, ours: &Measured) -> String {
+pub(super) fn table(reference: &Measured, ours: &Measured) -> String {
     let mut text = "| measured | Pacemaker's | ours | ratio |\n|---|---:|---:|---:|\n".to_owned();
     for ((name, theirs), (_, own)) in reference.values.iter().zip(&ours.values) {
         let ratio = if *theirs > 0.0 { own / theirs } else { f64::NAN };
@@ -72,7 +72,7 @@ pub(crate) fn table(reference: &Measured, ours: &Measured) -> String {
 }
 
 /// All loads on an executor, each on one that has just been started.
-pub(crate) fn run(execd: &str, seconds: u64) -> Measured {
+pub(super) fn run(execd: &str, seconds: u64) -> Measured {
     let mut found = Measured::default();
     // An action of Pacemaker's Dummy is a script's work, whoever starts it.
     let own = if execd == room::REFERENCE { "ocf:pacemaker:Dummy" } else { "ocf:testing:Dummy" };

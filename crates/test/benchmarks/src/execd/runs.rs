@@ -9,17 +9,17 @@ const FILE: &str = "/tmp/runs";
 const RECORD: usize = 16;
 
 /// Begins anew.
-pub(crate) fn forget() {
+pub(super) fn forget() {
     std::fs::write(FILE, "").expect("the folder is there");
 }
 
 /// When each resource's monitors began, in seconds.
 #[derive(Debug, Default)]
-pub(crate) struct Runs(BTreeMap<u64, Vec<f64>>);
+pub(super) struct Runs(BTreeMap<u64, Vec<f64>>);
 
 impl Runs {
     /// All since [`forget`].
-    pub(crate) fn read() -> Self {
+    pub(super) fn read() -> Self {
         let mut all: BTreeMap<u64, Vec<f64>> = BTreeMap::new();
         for record in std::fs::read(FILE).unwrap_or_default().chunks_exact(RECORD) {
             let number = |part: &[u8]| u64::from_ne_bytes(part.try_into().unwrap_or_default());
@@ -30,18 +30,18 @@ impl Runs {
     }
 
     /// How many resources have been looked at.
-    pub(crate) fn resources(&self) -> usize {
+    pub(super) fn resources(&self) -> usize {
         self.0.len()
     }
 
     /// How many monitors have begun.
-    pub(crate) fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         self.0.values().map(Vec::len).sum()
     }
 
     /// How much longer than its interval each resource has waited, in milliseconds and in
     /// order.
-    pub(crate) fn late_ms(&self, interval_ms: u32) -> Vec<f64> {
+    pub(super) fn late_ms(&self, interval_ms: u32) -> Vec<f64> {
         let gaps = |times: &Vec<f64>| -> Vec<f64> {
             times
                 .windows(2)

@@ -8,20 +8,20 @@ use std::fmt::Write;
 
 /// How large a cluster is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Size {
+pub(super) struct Size {
     /// Cluster nodes.
-    pub(crate) nodes: usize,
+    pub(super) nodes: usize,
     /// Resources, those in groups and of guests counted one by one, a clone as one.
-    pub(crate) resources: usize,
+    pub(super) resources: usize,
     /// Of the resources, those that are guest nodes.
-    pub(crate) guests: usize,
+    pub(super) guests: usize,
 }
 
 const GROUP: usize = 5;
 
 /// The configuration of a cluster of that size: all nodes online, nothing started.
 #[must_use]
-pub(crate) fn cold(size: Size) -> String {
+pub(super) fn cold(size: Size) -> String {
     let mut text = String::from(
         "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" \
          admin_epoch=\"0\" have-quorum=\"1\" dc-uuid=\"1\">\n<configuration>\n<crm_config>\

@@ -11,11 +11,11 @@ use nix::sys::resource::{UsageWho, getrusage};
 
 /// The cost of a run.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Cost {
+pub(super) struct Cost {
     /// CPU time, the program's and the kernel's for it, in seconds.
-    pub(crate) cpu_s: f64,
+    pub(super) cpu_s: f64,
     /// The most memory that was resident at once, in KiB.
-    pub(crate) resident_kib: i64,
+    pub(super) resident_kib: i64,
 }
 
 /// Runs `program` with `args` in a process of its own (this program, called with
@@ -23,9 +23,9 @@ pub(crate) struct Cost {
 ///
 /// # Errors
 /// When it cannot be run or fails.
-pub(crate) fn cost(program: &Path, args: &[&str]) -> io::Result<Cost> {
+pub(super) fn cost(program: &Path, args: &[&str]) -> io::Result<Cost> {
     let mut alone = Command::new(std::env::current_exe()?);
-    alone.arg("run-alone").arg(program).args(args).stderr(Stdio::inherit());
+    alone.args([super::NAME, "run-alone"]).arg(program).args(args).stderr(Stdio::inherit());
     let out = alone.output()?;
     let text = String::from_utf8_lossy(&out.stdout);
     let mut words = text.split_whitespace();
@@ -41,7 +41,7 @@ pub(crate) fn cost(program: &Path, args: &[&str]) -> io::Result<Cost> {
 ///
 /// # Errors
 /// When it cannot be run or fails.
-pub(crate) fn run_alone(program: &Path, args: &[std::ffi::OsString]) -> io::Result<()> {
+pub(super) fn run_alone(program: &Path, args: &[String]) -> io::Result<()> {
     let status = Command::new(program).args(args).stdout(Stdio::null()).status()?;
     if !status.success() {
         return Err(io::Error::other(format!("{}: {status}", program.display())));

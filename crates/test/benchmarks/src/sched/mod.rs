@@ -1,18 +1,20 @@
-//! `cargo xtask bench sched`: compares the CPU time and memory of `crm_simulate` with Debian's on
+//! `benchmarks sched`: compares the CPU time and memory of `crm_simulate` with Debian's on
 //! generated clusters.
 
 mod clusters;
 mod measure;
 
-use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
+use crate::Outcome;
 use clusters::{Size, cold};
 use measure::{Cost, cost, run_alone};
 
-const USAGE: &str = "usage: sched-bench OUR_CRM_SIMULATE [--reference PROGRAM] [--quick] [--ours-only] [--keep DIR]";
+pub(crate) const NAME: &str = "sched";
+
+const USAGE: &str = "usage: benchmarks sched OUR_CRM_SIMULATE [--reference PROGRAM] [--quick] [--ours-only] [--keep DIR]";
 
 /// What is run on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,54 +53,46 @@ struct Options {
     reference: PathBuf,
     quick: bool,
     ours_only: bool,
-    folder: PathBuf,
-    keep: bool,
+    /// Where the generated inputs are written.
+    directory: PathBuf,
 }
 
-fn main() -> ExitCode {
-    let args: Vec<OsString> = std::env::args_os().skip(1).collect();
-    let done = match args.split_first() {
-        Some((first, [program, rest @ ..])) if first == "run-alone" => {
-            run_alone(Path::new(program), rest)
-        }
-        _ => match options() {
-            Ok(options) => bench(&options),
-            Err(why) => {
-                eprintln!("{why}\n{USAGE}");
-                return ExitCode::from(64);
-            }
-        },
-    };
-    match done {
-        Ok(()) => ExitCode::SUCCESS,
+pub(crate) fn run(args: &[String]) -> Outcome {
+    if let [first, program, rest @ ..] = args
+        && first == "run-alone"
+    {
+        run_alone(Path::new(program), rest)?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    let scratch = tempfile::tempdir()?;
+    match options(args, scratch.path()) {
+        Ok(options) => bench(&options)?,
         Err(why) => {
-            eprintln!("sched-bench: {why}");
-            ExitCode::FAILURE
+            eprintln!("{why}\n{USAGE}");
+            return Ok(ExitCode::from(64));
         }
     }
+    Ok(ExitCode::SUCCESS)
 }
 
-fn options() -> Result<Options, lexopt::Error> {
+/// The inputs go to `scratch` unless `--keep` names a directory.
+fn options(args: &[String], scratch: &Path) -> Result<Options, lexopt::Error> {
     use lexopt::prelude::*;
-    let mut parser = lexopt::Parser::from_env();
+    let mut parser = lexopt::Parser::from_args(args);
     let mut ours = None;
     let mut options = Options {
         ours: PathBuf::new(),
         reference: PathBuf::from("/usr/sbin/crm_simulate"),
         quick: false,
         ours_only: false,
-        folder: std::env::temp_dir().join(format!("sched-bench-{}", std::process::id())),
-        keep: false,
+        directory: scratch.to_owned(),
     };
     while let Some(arg) = parser.next()? {
         match arg {
             Long("reference") => options.reference = parser.value()?.into(),
             Long("quick") => options.quick = true,
             Long("ours-only") => options.ours_only = true,
-            Long("keep") => {
-                options.folder = parser.value()?.into();
-                options.keep = true;
-            }
+            Long("keep") => options.directory = parser.value()?.into(),
             Value(program) if ours.is_none() => ours = Some(program),
             _ => return Err(arg.unexpected()),
         }
@@ -108,14 +102,10 @@ fn options() -> Result<Options, lexopt::Error> {
 }
 
 fn bench(options: &Options) -> io::Result<()> {
-    std::fs::create_dir_all(&options.folder)?;
+    std::fs::create_dir_all(&options.directory)?;
     println!("| cluster | input | ours, CPU | memory | Pacemaker, CPU | memory | ratio | memory |");
     println!("|---|---:|---:|---:|---:|---:|---:|---:|");
-    let done = CASES.iter().try_for_each(|case| row(options, case));
-    if !options.keep {
-        std::fs::remove_dir_all(&options.folder)?;
-    }
-    done
+    CASES.iter().try_for_each(|case| row(options, case))
 }
 
 fn row(options: &Options, case: &Case) -> io::Result<()> {
@@ -174,7 +164,8 @@ fn best(program: &Path, args: &[&str], runs: usize) -> io::Result<Cost> {
 /// The cluster as a file. One with its whole history comes of running its start in thought.
 fn input(options: &Options, case: &Case) -> io::Result<PathBuf> {
     let Size { nodes, resources, guests } = case.size;
-    let file = |what: &str| options.folder.join(format!("{what}-{nodes}-{resources}-{guests}.xml"));
+    let file =
+        |what: &str| options.directory.join(format!("{what}-{nodes}-{resources}-{guests}.xml"));
     let start = file("cold");
     std::fs::write(&start, cold(case.size))?;
     if case.work != Work::Steady {

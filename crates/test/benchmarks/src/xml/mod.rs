@@ -1,14 +1,16 @@
-//! Parsing, writing, changing and searching beside libxml2 in one run:
-//! `cargo xtask bench xml`.
+//! `benchmarks xml`: parses, writes, changes and searches CIBs, and compares the CPU time with
+//! libxml2's in the same run.
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use compare::xml::cib;
 use ha_xml::xpath::XPath;
 use ha_xml::{Document, Form, patchset};
-use nix::time::{ClockId, clock_gettime};
+
+use crate::Outcome;
+use crate::common::{compile_reference, cpu_time, print_row};
 
 /// What daemons and tools ask.
 const EXPRESSIONS: [&str; 5] = [
@@ -19,15 +21,18 @@ const EXPRESSIONS: [&str; 5] = [
     "//*[@id]",
 ];
 
-fn main() {
+pub(crate) fn run(_: &[String]) -> Outcome {
     let sizes = [90_000, 910_000, 9_000_000];
-    let folder = std::env::temp_dir().join(format!("xml-bench-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).expect("a folder");
-    let reference = build_reference(&folder);
+    let directory = tempfile::tempdir()?;
+    let directory = directory.path();
+    let reference = compile_reference(directory, include_str!("libxml2.c"), &[]);
+    if reference.is_none() {
+        println!("libxml2-dev or a C compiler is missing: ours alone\n");
+    }
     println!("| document | step | ours | libxml2 | ratio |\n|---:|---|---:|---:|---:|");
     for size in sizes {
         let text = cib::sized(size);
-        let path = folder.join("cib.xml");
+        let path = directory.join("cib.xml");
         std::fs::write(&path, &text).expect("a file");
         let rounds = if size > 5_000_000 { 9 } else { 30 };
         let theirs = reference.as_ref().map(|program| run_reference(program, &path, rounds));
@@ -35,7 +40,7 @@ fn main() {
         search(&text, rounds, theirs.as_deref());
         alone(&text);
     }
-    std::fs::remove_dir_all(&folder).expect("the folder");
+    Ok(ExitCode::SUCCESS)
 }
 
 fn best(rounds: usize, mut step: impl FnMut() -> Duration) -> f64 {
@@ -43,23 +48,9 @@ fn best(rounds: usize, mut step: impl FnMut() -> Duration) -> f64 {
 }
 
 fn timed<T>(step: impl FnOnce() -> T) -> (T, Duration) {
-    let start = cpu();
+    let start = cpu_time();
     let result = step();
-    (result, cpu() - start)
-}
-
-/// What the process has used: other load of the machine counts little.
-fn cpu() -> Duration {
-    let now = clock_gettime(ClockId::CLOCK_PROCESS_CPUTIME_ID).expect("the clock is there");
-    Duration::from(now)
-}
-
-fn row(size: usize, step: &str, ours: f64, theirs: Option<f64>, unit: &str) {
-    let (theirs, ratio) = match theirs {
-        Some(theirs) => (format!("{theirs:.0} {unit}"), format!("{:.1}", theirs / ours)),
-        None => ("-".to_owned(), "-".to_owned()),
-    };
-    println!("| {:.2} MB | {step} | {ours:.1} {unit} | {theirs} | {ratio} |", size as f64 / 1e6);
+    (result, cpu_time() - start)
 }
 
 fn compare(text: &str, rounds: usize, theirs: Option<&[f64]>) {
@@ -67,11 +58,11 @@ fn compare(text: &str, rounds: usize, theirs: Option<&[f64]>) {
     let doc = Document::parse(text.as_bytes()).expect("well-formed");
     let write = best(rounds, || timed(|| doc.to_text(Form::FORMATTED)).1);
     let size = text.len();
-    row(size, "parse", parse, theirs.map(|t| t[0]), "us");
-    row(size, "write", write, theirs.map(|t| t[1]), "us");
-    row(size, "parse and write", parse + write, theirs.map(|t| t[0] + t[1]), "us");
+    print_row(size, "parse", parse, theirs.map(|t| t[0]), "us");
+    print_row(size, "write", write, theirs.map(|t| t[1]), "us");
+    print_row(size, "parse and write", parse + write, theirs.map(|t| t[0] + t[1]), "us");
     let memory = doc.memory() as f64 / 1e3;
-    row(size, "memory of the tree", memory, theirs.map(|t| t[2] / 1e3), "kB");
+    print_row(size, "memory of the tree", memory, theirs.map(|t| t[2] / 1e3), "kB");
 }
 
 fn search(text: &str, rounds: usize, theirs: Option<&[f64]>) {
@@ -85,7 +76,7 @@ fn search(text: &str, rounds: usize, theirs: Option<&[f64]>) {
             assert_eq!(*found, find().len() as f64, "{expression}");
         }
         let step = format!("`{}`", expression.replace('|', "\\|"));
-        row(text.len(), &step, ours, theirs.map(|numbers| numbers[0]), "us");
+        print_row(text.len(), &step, ours, theirs.map(|numbers| numbers[0]), "us");
     }
 }
 
@@ -93,7 +84,7 @@ fn alone(text: &str) {
     let mut doc = Document::parse(text.as_bytes()).expect("well-formed");
     let size = text.len();
     doc.index_ids(1);
-    row(size, "snapshot", best(1000, || timed(|| doc.snapshot()).1), None, "us");
+    print_row(size, "snapshot", best(1000, || timed(|| doc.snapshot()).1), None, "us");
     let mut number = 0;
     let mut change = |doc: &mut Document| {
         number += 1;
@@ -110,33 +101,21 @@ fn alone(text: &str) {
         patch_size = patch.count();
         drop(before);
     };
-    row(size, "change, snapshot and patchset", best(1000, || timed(&mut patched).1), None, "us");
+    print_row(
+        size,
+        "change, snapshot and patchset",
+        best(1000, || timed(&mut patched).1),
+        None,
+        "us",
+    );
     assert_eq!(patch_size, 9);
-    row(
+    print_row(
         size,
         "change of an attribute, logged",
         best(1000, || timed(|| change(&mut doc)).1),
         None,
         "us",
     );
-}
-
-fn build_reference(folder: &Path) -> Option<std::path::PathBuf> {
-    let source = folder.join("libxml2.c");
-    std::fs::write(&source, include_str!("libxml2.c")).expect("a file");
-    let program = folder.join("libxml2");
-    let built = Command::new("cc")
-        .args(["-O2", "-I/usr/include/libxml2", "-o"])
-        .args([&program, &source])
-        .arg("-lxml2")
-        .status();
-    match built {
-        Ok(status) if status.success() => Some(program),
-        _ => {
-            println!("libxml2-dev or a C compiler is missing: ours alone\n");
-            None
-        }
-    }
 }
 
 /// Microseconds to parse and to write, bytes of the tree; then microseconds

@@ -9,12 +9,12 @@ use std::time::Instant;
 use sansio::observe::{Event, Step};
 
 use super::options::{Options, Part};
-use crate::bench::cluster::POLL_INTERVAL;
-pub(super) use crate::bench::cluster::{BenchCluster, LOG};
-use crate::bench::{NODES, seconds};
-use crate::mix::Stack;
-use crate::spec::Spec;
-use crate::{NODE_SHARE, journal};
+use crate::cluster::bench_cluster::POLL_INTERVAL;
+pub(super) use crate::cluster::bench_cluster::{BenchCluster, LOG};
+use crate::cluster::{NODES, seconds};
+use lab::Spec;
+use lab::mix::Stack;
+use lab::{NODE_SHARE, journal};
 
 /// One part of the benchmark on one stack.
 pub(super) struct Setup<'a> {

@@ -1,16 +1,20 @@
 //! How long the DC's controller takes to answer while half of the remote nodes are frozen.
 
 use std::io::{BufRead, BufReader, Write};
-use std::process::Stdio;
+use std::process::{ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
 use ha_xml::Document;
+use lab::join;
 use pcmk_client::ipc::{Client, Error};
 
 use super::cluster::{BenchCluster, Setup, Startup, host_of};
 use super::report::{Metric, Results};
-use crate::NODE_PROGRAM;
-use crate::client::join;
+use crate::Outcome;
+use crate::cluster::install_client;
+
+/// The subcommand of the client that runs inside a node.
+pub(crate) const PING_CLIENT: &str = "__ping";
 
 /// With this interval and timeout, each connection's monitor fails within 20 s.
 const MONITOR_S: u32 = 10;
@@ -20,6 +24,7 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) fn measure(setup: &Setup<'_>, results: &mut Results) -> Result<(), String> {
     let sizes = setup.options.sizes;
     let cluster = BenchCluster::with_remotes(setup, sizes.frozen_part_nodes)?;
+    let client = install_client(cluster.lab()).map_err(|e| format!("the ping client: {e}"))?;
     cluster.start_daemons()?;
     if let Startup::NotReached(progress) = cluster.add_remotes(MONITOR_S)? {
         for metric in [Metric::PingMedianMs, Metric::PingMaximumMs] {
@@ -33,7 +38,7 @@ pub(super) fn measure(setup: &Setup<'_>, results: &mut Results) -> Result<(), St
     let starts_before = cluster.count_log_lines(&start_request)?;
     let dc = cluster.dc()?;
 
-    let pings = freeze_and_ping(&cluster, dc, &frozen, sizes.frozen_window)?;
+    let pings = freeze_and_ping(&cluster, &client, dc, &frozen, sizes.frozen_window)?;
     let mut waits = waits(&pings);
     waits.sort_by_key(|wait| wait.duration);
     let (median, longest) =
@@ -62,13 +67,14 @@ pub(super) fn measure(setup: &Setup<'_>, results: &mut Results) -> Result<(), St
 
 fn freeze_and_ping(
     cluster: &BenchCluster,
+    program: &str,
     dc: u32,
     frozen: &[u32],
     window: Duration,
 ) -> Result<Vec<Ping>, String> {
     let failed = |e: std::io::Error| format!("the ping client: {e}");
     let (lab, frozen) = (cluster.lab(), join(frozen));
-    let words = [NODE_PROGRAM, "__ping", &window.as_secs().to_string()].map(String::from);
+    let words = [program, PING_CLIENT, &window.as_secs().to_string()].map(String::from);
     let mut command = lab.command_in(dc, &words)?;
     let mut client =
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(failed)?;
@@ -108,11 +114,12 @@ fn waits(pings: &[Ping]) -> Vec<Ping> {
     pings.iter().flat_map(|ping| std::iter::successors(Some(*ping), next_due)).collect()
 }
 
-/// `lab __ping SECONDS`, inside a node: connects to the controller and prints a line. When stdin is
-/// closed, it sends the request of `crmadmin --status` repeatedly and prints each [`Ping`].
-pub(crate) fn ping_client(args: &[String]) -> Result<(), String> {
+/// `benchmarks __ping SECONDS`, inside a node: connects to the controller and prints a line. When
+/// stdin is closed, it sends the request of `crmadmin --status` repeatedly and prints each
+/// [`Ping`].
+pub(crate) fn run_ping_client(args: &[String]) -> Outcome {
     let window = args.first().and_then(|seconds| seconds.parse().ok()).map(Duration::from_secs);
-    let window = window.ok_or("usage: lab __ping SECONDS")?;
+    let window = window.ok_or("usage: benchmarks __ping SECONDS")?;
     let mut controller = connect().map_err(|why| format!("controller: {why}"))?;
     let print = |line: &str| writeln!(std::io::stdout(), "{line}").map_err(|e| e.to_string());
     print("connected")?;
@@ -124,15 +131,16 @@ pub(crate) fn ping_client(args: &[String]) -> Result<(), String> {
         let sent = Instant::now();
         if let Err(why) = ping(&mut controller, deadline) {
             if !matches!(why, Error::Connection(qb_ipc::Error::TimedOut)) {
-                eprintln!("lab: the connection to the DC's controller was lost: {why}");
+                eprintln!("benchmarks: the connection to the DC's controller was lost: {why}");
                 std::thread::sleep(deadline.saturating_duration_since(Instant::now()));
             }
-            return print(&format!("{} false", sent.elapsed().as_micros()));
+            print(&format!("{} false", sent.elapsed().as_micros()))?;
+            break;
         }
         print(&format!("{} true", sent.elapsed().as_micros()))?;
         std::thread::sleep(PING_INTERVAL.saturating_sub(sent.elapsed()));
     }
-    Ok(())
+    Ok(ExitCode::SUCCESS)
 }
 
 fn connect() -> Result<Client, Error> {

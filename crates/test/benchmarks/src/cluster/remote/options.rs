@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::mix::Stack;
+use lab::mix::Stack;
 
-const USAGE: &str = "usage: lab bench remote --dist DIR [--rounds N] [--quick] \
+const USAGE: &str = "usage: cargo xtask lab bench remote --dist DIR [--rounds N] [--quick] \
     [--only connect,memory,frozen,scale] [--stack reference|ours] [--limit SECONDS] [--logs DIR]";
 
 /// A measurement that has a lab of its own.

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use lab::mix::Stack;
+
 use super::options::Sizes;
-use crate::bench::median;
-use crate::mix::Stack;
+use crate::cluster::median;
 
 /// A row of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,7 +2,7 @@
 
 use super::cluster::{BenchCluster, Setup, Startup};
 use super::report::{Metric, Results};
-use crate::bench::cost;
+use crate::cluster::lifecycle::cost;
 
 const MONITOR_S: u32 = 30;
 

@@ -1,9 +1,10 @@
 //! The parts with one remote node: the time to connect, and the memory of pacemaker-remoted.
 
+use lab::mix::REMOTED;
+
 use super::cluster::{BenchCluster, LOG, Setup, Startup, host_of};
 use super::report::{Metric, Results};
-use crate::bench::NODES;
-use crate::mix::REMOTED;
+use crate::cluster::NODES;
 
 const REMOTE: u32 = NODES + 1;
 const MONITOR_S: u32 = 30;

@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-const USAGE: &str = "usage: lab bench scale --dist DIR [--sizes NODES[+REMOTES]xRESOURCES,...] \
+const USAGE: &str = "usage: cargo xtask lab bench scale --dist DIR [--sizes NODES[+REMOTES]xRESOURCES,...] \
     [--compare SIZES] [--transport NAME] [--soak SECONDS] [--limit SECONDS] [--logs DIR]";
 const DEFAULTS: &str =
     "--sizes 8x200,16x500,16x1000,32x1000,16+64x1000 --compare 8x200 --transport udpu --limit 600";

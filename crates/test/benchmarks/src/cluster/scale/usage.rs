@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use crate::client::Lab;
-use crate::procs::{self, Pid};
+use lab::Lab;
+use lab::procs::{self, Pid};
 
 /// `USER_HZ`, which is the same on all supported architectures.
 const TICKS_PER_S: f64 = 100.0;

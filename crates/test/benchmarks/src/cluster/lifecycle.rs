@@ -1,0 +1,336 @@
+//! `benchmarks cluster`: how long startup, moves and recoveries take, and what an idle cluster
+//! costs. Debian's stack and Systole run in turn with the same nodes, timeouts, agents and tools.
+//!
+//! Times come from the journals of the agents and the power switch, and from the probes' views.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use lab::Lab;
+use lab::LabCluster;
+use lab::Spec;
+use lab::layout::MachineLock;
+use lab::mix::{DAEMONS, Mix};
+use lab::{journal, requirements};
+use sansio::observe::{Event, Node, Observation, PowerCause, Step};
+use scenario::Picture;
+
+use super::{NODES, Options, median, seconds};
+
+pub(super) const HEAD: &str = "\
+title     measured
+nodes     3
+resource  app ocf:heartbeat:Dummy state=/run/lab-app.state
+resource  vip ocf:heartbeat:IPaddr2 ip=10.{net}.0.100 cidr_netmask=24
+group     service app vip
+";
+/// Resources that are started at once.
+const MANY: usize = 100;
+
+/// What is measured: its name, the unit, and what the ratio is to be at most.
+const ROWS: &[(&str, &str, f64)] = &[
+    (DC, "s", 1.0),
+    (COLD, "s", 1.0),
+    (STANDBY, "s", 1.0),
+    (RECOVERED, "s", 1.0),
+    (KILLED, "s", 1.0),
+    (KILLED_AFTER, "s", 0.5),
+    (KILLED_DC, "s", 1.0),
+    (KILLED_DC_AFTER, "s", 0.5),
+    (HUNDRED, "s", 1.0),
+    (CPU, "% of a processor", 1.0),
+    (PSS, "MiB", 0.5),
+];
+const DC: &str = "cold start: a DC is elected";
+const COLD: &str = "cold start: the first resource is started";
+const STANDBY: &str = "standby: its resources run elsewhere";
+const RECOVERED: &str = "a resource fails: it runs again";
+const KILLED: &str = "a node is killed: its resources run elsewhere";
+const KILLED_AFTER: &str = "of that, after the membership change and without agents";
+const KILLED_DC: &str = "the DC is killed: its resources run elsewhere";
+const KILLED_DC_AFTER: &str = "of that, after the membership change and without agents ";
+const HUNDRED: &str = "100 resources are started";
+const CPU: &str = "at rest: all daemons of a node";
+const PSS: &str = "memory (PSS) of all daemons of a node";
+
+type Values = BTreeMap<&'static str, Vec<f64>>;
+
+/// Measures both stacks and prints the table.
+pub(super) fn run(program: &Path, options: &Options) -> Result<(), String> {
+    requirements::check(lab::Kind::Light)?;
+    let _machine = MachineLock::acquire()?;
+    let stacks = [Mix::default(), options.mix.clone()];
+    let mut both = [Values::new(), Values::new()];
+    for round in 0..options.rounds {
+        for turn in 0..2 {
+            let index = usize::from((round + turn) % 2 == 1);
+            eprintln!("round {} of {}: {}", round + 1, options.rounds, stacks[index]);
+            let (mix, values) = (&stacks[index], &mut both[index]);
+            walk(program, options, mix, values)?;
+            hundred(program, options, mix, values)?;
+        }
+    }
+    print(&both);
+    Ok(())
+}
+
+/// A cluster whose story goes on over several texts.
+pub(super) struct Site {
+    cluster: LabCluster,
+    head: String,
+    picture: Picture,
+}
+
+impl Site {
+    pub(super) fn new(
+        program: &Path,
+        options: &Options,
+        mix: &Mix,
+        head: &str,
+    ) -> Result<Self, String> {
+        let parsed = scenario::parse(&format!("{head}start all\n")).map_err(|e| e.to_string())?;
+        let mut spec = Spec::of_scenario(&parsed)?;
+        (spec.mix, spec.dist) = (mix.clone(), Some(options.dist.clone()));
+        let lab = Lab::start(program, None, spec)?;
+        let cluster = LabCluster::new(lab, parsed.resources);
+        Ok(Self { cluster, head: head.to_owned(), picture: Picture::default() })
+    }
+
+    /// Plays these steps; what was observed, and when the first one began.
+    pub(super) fn play(&mut self, steps: &str) -> Result<(u64, Vec<Observation>), String> {
+        let text = format!("{}{steps}", self.head);
+        let parsed = scenario::parse(&text).map_err(|e| format!("{e}: {steps}"))?;
+        let began = journal::now();
+        let report = scenario::run(&parsed, &mut self.cluster);
+        report.trace.iter().for_each(|seen| self.picture.apply(seen));
+        match report.failure {
+            Some(failure) => Err(failure.to_string()),
+            None => Ok((began, report.trace)),
+        }
+    }
+
+    fn holder(&self, rsc: &str) -> Result<Node, String> {
+        self.picture.holders(rsc).into_iter().next().ok_or_else(|| format!("nobody runs {rsc}"))
+    }
+
+    /// The node that decides, as the CIB has it.
+    fn dc(&self) -> Result<Node, String> {
+        let asked = ["cibadmin", "--query", "--local", "--no-children"];
+        let head = self.cluster.lab.run_in(1, &asked)?;
+        let id = head.split("dc-uuid=\"").nth(1).and_then(|rest| rest.split('"').next());
+        id.and_then(|id| id.parse().ok()).map(Node).ok_or_else(|| format!("no DC in {head}"))
+    }
+
+    /// What a shell in a node prints.
+    fn ask(&self, node: u32, script: &str) -> Result<String, String> {
+        self.cluster.lab.run_in(node, &["sh", "-c", script])
+    }
+}
+
+/// The last start of a resource that succeeded, after that time.
+fn started(trace: &[Observation], rsc: &str, after: u64) -> Result<u64, String> {
+    let is = |seen: &&Observation| {
+        let start = matches!(&seen.event, Event::Start { rsc: id, step: Step::Ok } if id == rsc);
+        start && seen.at > after
+    };
+    let found = trace.iter().rfind(is);
+    found.map(|seen| seen.at).ok_or_else(|| format!("{rsc} was not started"))
+}
+
+/// One cluster from its start on: rest, a move, a failure, two lost nodes.
+fn walk(program: &Path, options: &Options, mix: &Mix, values: &mut Values) -> Result<(), String> {
+    let mut site = Site::new(program, options, mix, HEAD)?;
+    let mut note = |what: &'static str, value: f64| values.entry(what).or_default().push(value);
+    let (began, trace) =
+        site.play("start all\nwithin 60s active service\nhold 1s active service\n")?;
+    note(COLD, seconds(began, started(&trace, "app", began)?));
+    note(DC, elected(&site, began)?);
+    site.play(
+        "run n1 crm_attribute --type rsc_defaults --name resource-stickiness --update 100\n\
+         run n1 crm_resource --wait\n",
+    )?;
+    let (cpu, pss) = cost(&site.cluster.lab, options.idle)?;
+    note(CPU, cpu);
+    note(PSS, pss);
+
+    let home = site.holder("vip")?;
+    let standby = format!(
+        "run {home} crm_standby --update on --node {home}\nwithin 60s active service on rest({home})\n"
+    );
+    let (began, trace) = site.play(&standby)?;
+    note(STANDBY, seconds(began, started(&trace, "vip", began)?));
+    site.play(&format!(
+        "run {home} crm_standby --delete --node {home}\nrun {home} crm_resource --wait\n"
+    ))?;
+
+    let home = site.holder("vip")?;
+    let fail = format!(
+        "run {home} crm_resource --fail --resource app --node {home}\nrun {home} crm_resource --wait\n"
+    );
+    let (began, trace) = site.play(&fail)?;
+    note(RECOVERED, seconds(began, started(&trace, "vip", began)?));
+
+    for (is_dc, whole, after) in [(false, KILLED, KILLED_AFTER), (true, KILLED_DC, KILLED_DC_AFTER)]
+    {
+        let (took, rest) = lose(&mut site, is_dc)?;
+        note(whole, took);
+        note(after, rest);
+    }
+    Ok(())
+}
+
+/// When the first controller said that it decides, by its node's log.
+fn elected(site: &Site, began: u64) -> Result<f64, String> {
+    let log = "/var/log/pacemaker/pacemaker.log";
+    let script = format!("grep -h 'Taking over DC status' {log} | head -1");
+    let mut first: Option<f64> = None;
+    for node in 1..=NODES {
+        let line = site.ask(node, &script)?;
+        // Minutes and seconds are enough: "Dec 22 19:19:03.895 n1 ...".
+        let time = line.split_whitespace().nth(2).unwrap_or_default();
+        let mut parts = time.split(':').skip(1).filter_map(|part| part.parse::<f64>().ok());
+        if let (Some(minutes), Some(seconds)) = (parts.next(), parts.next()) {
+            let start = seconds_of_hour(began);
+            let took = (minutes * 60.0 + seconds - start).rem_euclid(3600.0);
+            first = Some(first.map_or(took, |first| first.min(took)));
+        }
+    }
+    first.ok_or_else(|| "no log says who decides".into())
+}
+
+fn seconds_of_hour(at: u64) -> f64 {
+    seconds(0, at % 3_600_000_000_000)
+}
+
+/// Kills the node that runs the service, which is the DC or is not; how long the
+/// service is away, and what the stack itself takes of that when the others know: until
+/// it has the node fenced, until it begins to start, and from one start to the next.
+pub(super) fn lose(site: &mut Site, is_dc: bool) -> Result<(f64, f64), String> {
+    let (home, dc) = (site.holder("vip")?, site.dc()?);
+    if (home == dc) != is_dc {
+        let other = (1..=NODES).map(Node).find(|node| *node != dc).unwrap_or(dc);
+        let goal = if is_dc { dc } else { other };
+        site.play(&format!(
+            "run n1 crm_resource --move --resource service --node {goal}\n\
+             within 60s active service on {goal}\nrun n1 crm_resource --clear --resource service\n\
+             run n1 crm_resource --wait\n"
+        ))?;
+    }
+    let victim = site.holder("vip")?;
+    let (began, trace) = site.play(&format!(
+        "kill {victim}\nwithin 60s active service on rest({victim})\nwithin 60s view all\n\
+         within 60s quorate all\nwithin 60s agree all\n\
+         within 60s run {victim} cibadmin --query --xpath //node_state[@uname='{victim}'][@join='member']\n\
+         run {victim} crm_resource --wait\n"
+    ))?;
+    let fault = |seen: &&Observation| {
+        matches!(seen.event, Event::Power { on: false, cause: PowerCause::Fault, .. })
+    };
+    let killed = trace.iter().find(fault).map_or(began, |seen| seen.at);
+    let notices = |seen: &&Observation| {
+        let without =
+            matches!(&seen.event, Event::View { members, .. } if !members.contains(&victim));
+        without && seen.at > killed
+    };
+    let noticed = trace.iter().find(notices).ok_or("nobody noticed")?.at;
+    let at = |what: &str, is: &dyn Fn(&Event) -> bool| {
+        let found = trace.iter().find(|seen| seen.at > killed && is(&seen.event));
+        found.map(|seen| seen.at).ok_or_else(|| format!("{what} was not seen"))
+    };
+    let off = at("the fencing", &|event| {
+        matches!(event, Event::Power { on: false, cause: PowerCause::Fence, .. })
+    });
+    let fenced = at("its end", &|event| matches!(event, Event::Fenced { ok: true, .. }))?;
+    let begins = |rsc: &'static str| {
+        at(rsc, &|event| matches!(event, Event::Start { rsc: id, step: Step::Begin } if id == rsc))
+    };
+    // Who has no power any more is not switched off once more.
+    let own = seconds(noticed, off.unwrap_or(fenced))
+        + seconds(fenced, begins("app")?)
+        + seconds(started(&trace, "app", killed)?, begins("vip")?);
+    Ok((seconds(killed, started(&trace, "vip", killed)?), own))
+}
+
+/// Processor time at rest and memory, of all daemons of a node: the mean.
+pub(super) fn cost(lab: &Lab, idle: Duration) -> Result<(f64, f64), String> {
+    let names: Vec<&str> = DAEMONS.iter().map(|daemon| daemon.name).collect();
+    let pids = format!("$(pidof {})", names.join(" "));
+    let sum = |script: &str, scale: f64| -> Result<f64, String> {
+        let mut total = 0.0;
+        for node in 1..=NODES {
+            let said = lab.run_in(node, &["sh", "-c", script])?;
+            total += said.lines().filter_map(|line| line.trim().parse::<f64>().ok()).sum::<f64>();
+        }
+        Ok(total / f64::from(NODES) / scale)
+    };
+    let time = format!(
+        "for p in {pids}; do cat /proc/$p/task/*/schedstat; done | awk '{{ s += $1 }} END {{ printf \"%.0f\\n\", s }}'"
+    );
+    let (begin, before) = (Instant::now(), sum(&time, 1e9)?);
+    std::thread::sleep(idle);
+    let used = sum(&time, 1e9)? - before;
+    let memory = format!(
+        "for p in {pids}; do cat /proc/$p/smaps_rollup; done | awk '/^Pss:/ {{ s += $2 }} END {{ print s }}'"
+    );
+    Ok((100.0 * used / begin.elapsed().as_secs_f64(), sum(&memory, 1024.0)?))
+}
+
+/// Many resources that an administrator lets go at once.
+fn hundred(
+    program: &Path,
+    options: &Options,
+    mix: &Mix,
+    values: &mut Values,
+) -> Result<(), String> {
+    let mut head = "title many\nnodes 3\nproperty stop-all-resources=true\n".to_owned();
+    let names: Vec<String> = (1..=MANY).map(|n| format!("r{n}")).collect();
+    for name in &names {
+        head += &format!("resource {name} ocf:heartbeat:Dummy\n");
+    }
+    let mut site = Site::new(program, options, mix, &head)?;
+    let last = names.last().map_or("", String::as_str);
+    site.play(&format!(
+        "start all\nwithin 60s quorate all\n\
+         within 60s run n1 cibadmin --query --xpath //lrm_resource[@id='{last}']/lrm_rsc_op\n\
+         run n1 crm_resource --wait\n"
+    ))?;
+    let all = names.iter().map(|name| format!("within 120s active {name}\n")).collect::<String>();
+    let go = "run n1 crm_attribute --name stop-all-resources --delete\n";
+    let (began, trace) = site.play(&format!("{go}{all}"))?;
+    let starts = trace.iter().filter(|s| matches!(s.event, Event::Start { step: Step::Ok, .. }));
+    let end = starts.map(|seen| seen.at).max().ok_or("nothing was started")?;
+    values.entry(HUNDRED).or_default().push(seconds(began, end));
+    Ok(())
+}
+
+fn print([theirs, ours]: &[Values; 2]) {
+    println!("| | unit | Debian's | ours | ratio | at most | |\n|---|---|---:|---:|---:|---:|---|");
+    for (what, unit, limit) in ROWS {
+        let of = |values: &Values| {
+            let all = values.get(what).cloned().unwrap_or_default();
+            let list: Vec<String> = all.iter().map(|value| format!("{value:.2}")).collect();
+            (median(&all), list.join(", "))
+        };
+        let ((theirs, list), (ours, own_list)) = (of(theirs), of(ours));
+        let ratio = ours / theirs;
+        let word = if ratio <= *limit { "met" } else { "missed" };
+        println!(
+            "| {} | {unit} | {theirs:.2} ({list}) | {ours:.2} ({own_list}) | {ratio:.2} | {limit} | {word} |",
+            what.trim()
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_start_is_found_after_its_cause() {
+        let line = |text: &str| text.parse::<Observation>().unwrap();
+        let trace = [line("5 n1 start ok a"), line("9 n2 start ok a"), line("9 n2 start begin b")];
+        assert_eq!(started(&trace, "a", 5), Ok(9));
+        assert!(started(&trace, "a", 9).is_err() && started(&trace, "b", 0).is_err());
+    }
+}
