@@ -4,6 +4,7 @@
 const AREAS: &[(&str, &[&str])] = &[
     ("attributes", &["attr"]),
     ("cib", &["cib", "based", "schema", "compare xml::", "writers"]),
+    ("cib-disk", &["cib_disk::"]),
     ("controller", &["controller", "controld", "whole", "clocks::", "strangers::"]),
     ("databases", &["databases::"]),
     ("executor", &["exec", "agent", "host ", "recorder ", "units::"]),
@@ -71,6 +72,8 @@ mod tests {
             ("compare agents::cases::a", &["executor"]),
             ("compare xml::trees::a", &["cib"]),
             ("compare-live cib_manager::shells::all_lines_of_pcs_and_crmsh", &["cib", "tools"]),
+            ("sim cib_disk::mutants::a", &["cib", "cib-disk"]),
+            ("pacemaker-daemons execd::real::a", &["executor"]),
             ("compare-live fencer::same::a", &["fencing"]),
         ] {
             let selects = |area: &&str| patterns(area).iter().any(|part| test.contains(part));
