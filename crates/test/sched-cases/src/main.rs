@@ -21,7 +21,7 @@ struct Asked {
     from: u64,
     budget: usize,
     keep: Option<PathBuf>,
-    scratch: PathBuf,
+    scratch: Option<PathBuf>,
     at_most: Option<usize>,
 }
 
@@ -36,7 +36,7 @@ fn asked() -> Option<Asked> {
         from: 0,
         budget: 400,
         keep: None,
-        scratch: std::env::temp_dir().join(format!("sched-cases-{}", std::process::id())),
+        scratch: None,
         at_most: None,
     };
     let mut args = std::env::args().skip(1);
@@ -52,7 +52,7 @@ fn asked() -> Option<Asked> {
             "--from" => asked.from = value.parse().ok()?,
             "--budget" => asked.budget = value.parse().ok()?,
             "--keep" => asked.keep = Some(value.into()),
-            "--scratch" => asked.scratch = value.into(),
+            "--scratch" => asked.scratch = Some(value.into()),
             "--at-most" => asked.at_most = Some(value.parse().ok()?),
             _ => return None,
         }
@@ -85,7 +85,9 @@ fn main() -> ExitCode {
 
 /// Whether no more differ than may.
 fn run(asked: &Asked) -> std::io::Result<bool> {
-    std::fs::create_dir_all(&asked.scratch)?;
+    let temporary = tempfile::tempdir()?;
+    let scratch = asked.scratch.as_deref().unwrap_or(temporary.path());
+    std::fs::create_dir_all(scratch)?;
     if let Some(keep) = &asked.keep {
         std::fs::create_dir_all(keep)?;
     }
@@ -95,12 +97,12 @@ fn run(asked: &Asked) -> std::io::Result<bool> {
         newer: asked.newer.as_deref().map(Program::alone),
         recorded: asked.cases.as_deref().map(Recorded::read).transpose()?,
         depth: asked.depth,
-        scratch: asked.scratch.clone(),
+        scratch: scratch.to_owned(),
         budget: asked.budget,
     };
     let seeds = asked.from..asked.from + asked.seeds;
     let counts = campaign.run(seeds, asked.keep.as_deref(), &mut tell)?;
-    std::fs::remove_dir_all(&asked.scratch)?;
+    std::fs::remove_dir_all(scratch)?;
     for (title, classes) in [("of version", &counts.of_version), ("classes", &counts.classes)] {
         println!("\n{title}:");
         let mut classes: Vec<_> = classes.iter().collect();

@@ -15,7 +15,8 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 
 /// Cargo, about to run the simulator; its arguments are to follow.
 fn command(workspace: &Workspace, args: &[String]) -> Command {
-    // Both profiles have debug assertions. Only campaigns are long enough to repay an optimized build.
+    // Both profiles have debug assertions. Only campaigns are long enough to repay an optimized
+    // build.
     let needs_dev =
         |arg: &String| ["--mutant", "--mutants", "--seed", "--scenario"].contains(&&**arg);
     let profile = if args.iter().any(needs_dev) { "dev" } else { "campaign" };

@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use tempfile::{NamedTempFile, TempDir};
 
 /// Debian's.
 pub const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-based";
@@ -63,7 +64,7 @@ impl Setup {
 /// A running daemon; dropping it ends it.
 pub struct Based {
     child: Child,
-    errors: PathBuf,
+    errors: NamedTempFile,
     /// Its network namespace, as links in /proc name it.
     namespace: Option<PathBuf>,
     /// Keeps that name from going to a neighbour's namespace when the daemon has ended.
@@ -76,7 +77,7 @@ impl Based {
     /// # Errors
     /// It does not start, with what it said; needs root and the packages.
     pub fn start(setup: &Setup) -> io::Result<Self> {
-        let errors = std::env::temp_dir().join(format!("lone-based.{}", unique()));
+        let errors = NamedTempFile::new()?;
         let mut command = Command::new("unshare");
         let (mode, flags): (_, &[_]) = match setup.mode {
             Mode::StandAlone => ("alone", &["-s", "-w"]),
@@ -89,7 +90,7 @@ impl Based {
         command.env_remove("PCMK_ipc_type").env_remove("PCMK_ipc_buffer");
         command.envs(setup.environment.iter().map(|(name, value)| (name, value)));
         command.stdin(Stdio::null()).stdout(Stdio::null());
-        let child = command.stderr(std::fs::File::create(&errors)?).spawn()?;
+        let child = command.stderr(errors.reopen()?).spawn()?;
         let mut based = Self { child, errors, namespace: None, pin: None };
         based.wait_until_it_serves().map(|()| based)
     }
@@ -219,7 +220,6 @@ impl Drop for Based {
         let _ = self.child.kill();
         let _ = self.child.wait();
         self.end_the_others();
-        let _ = std::fs::remove_file(&self.errors);
     }
 }
 
@@ -228,8 +228,8 @@ fn namespace_of(process: &str) -> Option<PathBuf> {
     std::fs::read_link(format!("/proc/{process}/ns/net")).ok()
 }
 
-/// A folder for a test's files; it goes with this.
-pub struct Folder(PathBuf);
+/// A temporary directory for a test's files, which is removed on drop.
+pub struct Folder(TempDir);
 
 impl Folder {
     /// A new empty one.
@@ -237,25 +237,11 @@ impl Folder {
     /// # Errors
     /// It cannot be made.
     pub fn new() -> io::Result<Self> {
-        let path = std::env::temp_dir().join(format!("lone-files.{}", unique()));
-        std::fs::create_dir_all(&path)?;
-        Ok(Self(path))
+        TempDir::new().map(Self)
     }
 
     /// Where it is.
     pub fn path(&self) -> &Path {
-        &self.0
+        self.0.path()
     }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
-}
-
-fn unique() -> String {
-    use std::sync::atomic::{AtomicU32, Ordering};
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    format!("{}.{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed))
 }

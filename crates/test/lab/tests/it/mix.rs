@@ -3,7 +3,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use lab::{Lab, Mix, Spec, elf};
@@ -14,27 +14,21 @@ const ATTRD: &str = "usr/lib/pacemaker/pacemaker-attrd";
 
 /// A tree as `cargo xtask dist` makes it, with one daemon; removed at the end.
 struct Dist {
-    path: PathBuf,
+    directory: tempfile::TempDir,
     build_id: String,
 }
 
 impl Dist {
-    fn new(name: &str) -> Self {
-        let path = std::env::temp_dir().join(format!("lab-dist-{name}-{}", std::process::id()));
+    fn new() -> Self {
+        let directory = tempfile::tempdir().unwrap();
         let mut bytes = fs::read(Path::new("/").join(ATTRD)).unwrap();
         let range = elf::build_id_range(&bytes).expect("Debian's daemons have build ids");
         bytes[range].fill(0xd1);
-        let file = path.join(ATTRD);
+        let file = directory.path().join(ATTRD);
         fs::create_dir_all(file.parent().unwrap()).unwrap();
         fs::write(&file, &bytes).unwrap();
         fs::set_permissions(&file, fs::Permissions::from_mode(0o755)).unwrap();
-        Dist { path, build_id: elf::build_id(&bytes).unwrap() }
-    }
-}
-
-impl Drop for Dist {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.path);
+        Dist { directory, build_id: elf::build_id(&bytes).unwrap() }
     }
 }
 
@@ -54,10 +48,10 @@ fn started(nodes: u32) -> (Lab, lab::layout::MachineLock) {
 
 #[test]
 fn one_daemon_of_one_node_is_ours_through_a_failover() {
-    let dist = Dist::new("mix");
+    let dist = Dist::new();
     let mut options = options();
     options.mix = Mix::parse("n2:pacemaker-attrd=ours").unwrap();
-    options.dist = Some(dist.path.clone());
+    options.dist = Some(dist.directory.path().into());
     let outcome = lab::run_file(&scenario("03-node-killed.scn"), &options).unwrap();
     assert_passed(&outcome);
     let ours = line(&outcome.table, "n2", "pacemaker-attrd");
@@ -68,13 +62,13 @@ fn one_daemon_of_one_node_is_ours_through_a_failover() {
 
 #[test]
 fn a_wrong_program_in_place_fails_the_audit() {
-    let dist = Dist::new("wrong");
+    let dist = Dist::new();
     let (lab, _machine) = started(2);
     lab.audit().unwrap();
     lab.order(&["kill", "1"]).unwrap();
     let place = lab.dir().path().join("n1/layer").join(ATTRD);
     fs::create_dir_all(place.parent().unwrap()).unwrap();
-    fs::copy(dist.path.join(ATTRD), place).unwrap();
+    fs::copy(dist.directory.path().join(ATTRD), place).unwrap();
     lab.order(&["boot", "1"]).unwrap();
     lab.start_stack(&[1]).unwrap();
     let (why, table) = lab.audit().unwrap_err();
@@ -85,10 +79,10 @@ fn a_wrong_program_in_place_fails_the_audit() {
 
 #[test]
 fn the_reference_where_ours_was_asked_for_fails_the_audit() {
-    let dist = Dist::new("absent");
+    let dist = Dist::new();
     let mut spec = Spec::new(1);
     spec.mix = Mix::parse("n1:pacemaker-attrd=ours").unwrap();
-    spec.dist = Some(dist.path.clone());
+    spec.dist = Some(dist.directory.path().into());
     let (lab, _machine) = light(spec);
     lab.order(&["kill", "1"]).unwrap();
     fs::remove_file(lab.dir().path().join("n1/layer").join(ATTRD)).unwrap();

@@ -66,13 +66,13 @@ fn who_lacks_root_is_told_so() {
     use std::os::unix::fs::PermissionsExt;
     use std::os::unix::process::CommandExt;
     // Where anybody can reach it, whatever the build directory's mode.
-    let copy = std::env::temp_dir().join(format!("lab-copy-{}", std::process::id()));
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::set_permissions(&directory, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let copy = directory.path().join("lab");
     std::fs::copy(crate::support::program(), &copy).unwrap();
     std::fs::set_permissions(&copy, std::fs::Permissions::from_mode(0o755)).unwrap();
     let mut command = std::process::Command::new(&copy);
-    let output = command.args(["up", "1"]).uid(65534).gid(65534).output();
-    std::fs::remove_file(&copy).unwrap();
-    let output = output.unwrap();
+    let output = command.args(["up", "1"]).uid(65534).gid(65534).output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success() && said.contains("run it as root"), "{said}");
 }

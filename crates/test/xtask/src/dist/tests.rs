@@ -1,3 +1,5 @@
+use tempfile::TempDir;
+
 use super::elf::tests::planted;
 use super::*;
 
@@ -13,40 +15,35 @@ const SAMPLE: &[Entry] = &[
     Entry { path: "/usr/rng", mode: 0o644, owner: (0, 0), source: Source::Schema("versions.rng") },
 ];
 
-/// A folder of a test's own, with programs and sources, that goes with it.
-struct Place(PathBuf);
+/// A temporary directory with the programs and sources of [`SAMPLE`].
+struct Place(TempDir);
 
 impl Place {
-    fn new(name: &str) -> Self {
-        let root = std::env::temp_dir().join(format!("xtask-dist-{name}-{}", std::process::id()));
+    fn new() -> Self {
+        let directory = TempDir::new().unwrap();
+        let root = directory.path();
         fs::create_dir_all(root.join("systemd")).unwrap();
         fs::write(root.join("daemond"), planted(&[0xab; 20])).unwrap();
         fs::write(root.join("systemd/unit"), "[Unit]\n").unwrap();
         fs::write(root.join("versions.rng"), "<grammar>versions</grammar>").unwrap();
-        Self(root)
+        Self(directory)
     }
 
     fn tree(&self) -> PathBuf {
-        self.0.join("tree")
+        self.0.path().join("tree")
     }
 
     fn fill(&self) -> Result<(), Failure> {
-        let root = self.0.as_path();
+        let root = self.0.path();
         fill(SAMPLE, &self.tree(), &Inputs { root, built: root, generated: root })
-    }
-}
-
-impl Drop for Place {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 
 #[test]
 fn what_is_laid_out_is_what_the_table_says() {
-    let place = Place::new("whole");
+    let place = Place::new();
     place.fill().unwrap();
-    assert_eq!(differences(SAMPLE, &place.tree(), &place.0, Profile::Release), [""; 0]);
+    assert_eq!(differences(SAMPLE, &place.tree(), place.0.path(), Profile::Release), [""; 0]);
     let lines: Vec<String> = contents(&place.tree()).unwrap().lines().map(str::to_owned).collect();
     assert_eq!(lines.len(), 4);
     assert!(lines[1].starts_with("0755 ") && lines[1].ends_with(&"ab".repeat(20)), "{}", lines[1]);
@@ -56,7 +53,7 @@ fn what_is_laid_out_is_what_the_table_says() {
 
 #[test]
 fn laying_out_again_replaces_and_is_the_same() {
-    let place = Place::new("again");
+    let place = Place::new();
     place.fill().unwrap();
     let before = contents(&place.tree()).unwrap();
     fs::write(place.tree().join("usr/stray"), "left over").unwrap();
@@ -116,18 +113,18 @@ fn every_difference_is_named() {
         ),
     ];
     for (name, spoil, expected) in spoiled {
-        let place = Place::new(name);
+        let place = Place::new();
         place.fill().unwrap();
         spoil(&place.tree());
-        let found = differences(SAMPLE, &place.tree(), &place.0, Profile::Release);
+        let found = differences(SAMPLE, &place.tree(), place.0.path(), Profile::Release);
         assert!(found.iter().any(|line| line.starts_with(expected)), "{name}: {found:?}");
     }
 }
 
 #[test]
 fn a_program_that_was_not_built_is_named() {
-    let place = Place::new("unbuilt");
-    fs::remove_file(place.0.join("daemond")).unwrap();
+    let place = Place::new();
+    fs::remove_file(place.0.path().join("daemond")).unwrap();
     let why = place.fill().unwrap_err();
     assert!(why.0.contains("daemond"), "{why}");
     assert!(!place.tree().exists(), "half a tree is left");
@@ -135,7 +132,7 @@ fn a_program_that_was_not_built_is_named() {
 
 #[test]
 fn a_folder_with_other_things_is_refused() {
-    let place = Place::new("foreign");
+    let place = Place::new();
     fs::create_dir_all(place.tree()).unwrap();
     fs::write(place.tree().join("letters"), "mine").unwrap();
     let why = place.fill().unwrap_err();

@@ -14,7 +14,7 @@ const DAEMONS: [(&str, &str); 2] = [
     ("ours", env!("CARGO_BIN_EXE_live-fenced")),
 ];
 const TOOLS: [(&str, &str); 2] =
-    [("Debian's tool", "/usr/sbin/stonith_admin"), ("ours", env!("CARGO_BIN_EXE_fence-tools"))];
+    [("Debian's tool", "/usr/sbin/stonith_admin"), ("ours", crate::OURS)];
 
 fn folder(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(name)

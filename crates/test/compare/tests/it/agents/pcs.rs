@@ -54,16 +54,11 @@ fn metadata_follow_the_schema_of_pcs() {
         }
         let mut agent = Command::new(entry.path());
         let metadata = agent.arg("meta-data").env("OCF_ROOT", "/usr/lib/ocf").output();
-        let file = std::env::temp_dir().join(format!(
-            "metadata-{}-{}",
-            std::process::id(),
-            entry.file_name().display()
-        ));
+        let file = tempfile::NamedTempFile::new().expect("a temporary file");
         std::fs::write(&file, metadata.expect("it runs").stdout).expect("written");
         let mut judge = Command::new("xmllint");
-        judge.args(["--noout", "--relaxng", "/usr/share/pcs/data/ocf-1.1.rng"]).arg(&file);
+        judge.args(["--noout", "--relaxng", "/usr/share/pcs/data/ocf-1.1.rng"]).arg(file.path());
         let judged = judge.output().expect("xmllint runs");
-        std::fs::remove_file(&file).expect("removed");
         assert!(judged.status.success(), "{judged:?}");
     }
 }

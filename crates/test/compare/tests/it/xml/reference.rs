@@ -1,11 +1,10 @@
 //! Debian's programs on files of a test.
 
 use std::io::Write;
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 
 use compare::xml::random::Taste;
+use tempfile::TempDir;
 
 /// The seeds that a test takes.
 pub(crate) fn seeds(few: u64) -> std::ops::Range<u64> {
@@ -25,31 +24,19 @@ pub(crate) struct Ran {
     pub(crate) code: Option<i32>,
 }
 
-/// A folder of a test, removed when it goes.
-pub(crate) struct Folder(PathBuf);
+/// A temporary directory for the input files of a test.
+pub(crate) struct Folder(TempDir);
 
 impl Folder {
     pub(crate) fn new() -> Self {
-        static NUMBER: AtomicU32 = AtomicU32::new(0);
-        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        let name = format!("xml-compare-{}-{number}", std::process::id());
-        let path = std::env::temp_dir().join(name);
-        std::fs::create_dir_all(&path).expect("a folder for the test");
-        Self(path)
+        Self(TempDir::new().expect("a temporary directory"))
     }
 
     /// Writes a file and gives its path.
     pub(crate) fn file(&self, name: &str, text: &str) -> String {
-        let path = self.0.join(name);
+        let path = self.0.path().join(name);
         std::fs::write(&path, text).expect("a file for the test");
         path.display().to_string()
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        // What remains in the temporary folder harms no other test.
-        let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 

@@ -1,6 +1,7 @@
 use std::path::PathBuf;
 
 use serde_json::json;
+use tempfile::TempDir;
 
 use super::*;
 use crate::dist::fill;
@@ -71,27 +72,22 @@ const TABLE: &[Entry] = &[
 ];
 
 /// A temporary repository with one program and its page source.
-struct Repository(PathBuf);
+struct Repository(TempDir);
 
 impl Repository {
-    fn new(test: &str, help: &str) -> Self {
-        let root = std::env::temp_dir().join(format!("xtask-manual-{test}-{}", std::process::id()));
+    fn new(help: &str) -> Self {
+        let directory = TempDir::new().unwrap();
+        let root = directory.path();
         fs::create_dir_all(root.join(SOURCES)).unwrap();
         fs::write(root.join(SOURCES).join("crm_demo.8"), PAGE_SOURCE).unwrap();
         fs::write(root.join("crm_demo"), format!("#!/bin/sh\ncat <<'END'\n{help}END\n")).unwrap();
-        Self(root)
+        Self(directory)
     }
 
     fn lay_out(&self) -> Result<PathBuf, Failure> {
-        let (root, tree) = (self.0.as_path(), self.0.join("tree"));
+        let (root, tree) = (self.0.path(), self.0.path().join("tree"));
         fill(TABLE, &tree, &Inputs { root, built: root, generated: root })?;
         Ok(tree)
-    }
-}
-
-impl Drop for Repository {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 
@@ -159,7 +155,7 @@ fn a_source_needs_exactly_its_own_marker() {
 
 #[test]
 fn a_program_without_options_is_named() {
-    let why = Repository::new("no-options", "Usage: crm_demo\n").lay_out().unwrap_err();
+    let why = Repository::new("Usage: crm_demo\n").lay_out().unwrap_err();
     assert!(why.0.ends_with("`crm_demo --help`: the help lists no options"), "{why}");
 }
 
@@ -192,7 +188,7 @@ fn metadata_becomes_parameters_actions_and_an_example() {
 
 #[test]
 fn completion_offers_options_files_and_formats() {
-    let repository = Repository::new("completion", HELP);
+    let repository = Repository::new(HELP);
     let script = within(&repository.lay_out().unwrap(), COMPLETION);
     // Without a reply or a compopt call, bash completes file names.
     for (line, expected) in [
@@ -214,13 +210,13 @@ fn completion_offers_options_files_and_formats() {
 
 #[test]
 fn a_generated_manual_has_no_problems() {
-    let repository = Repository::new("complete", HELP);
+    let repository = Repository::new(HELP);
     assert_eq!(verify::problems(TABLE, &repository.lay_out().unwrap()).unwrap(), [""; 0]);
 }
 
 #[test]
 fn each_fault_in_a_page_or_completion_is_reported() {
-    let repository = Repository::new("faults", HELP);
+    let repository = Repository::new(HELP);
     for (file, old, new, expected) in [
         (PAGE, r"\-\-rsc", r"\-\-rs", "--rsc is missing from crm_demo.8"),
         (COMPLETION, " --rsc", "", "--rsc is missing from its completion"),
@@ -240,7 +236,7 @@ fn each_fault_in_a_page_or_completion_is_reported() {
 
 #[test]
 fn an_executable_without_a_page_is_reported() {
-    let repository = Repository::new("no-page", HELP);
+    let repository = Repository::new(HELP);
     let tree = repository.lay_out().unwrap();
     let agents = within(&tree, "/usr/lib/ocf/resource.d/pacemaker");
     fs::create_dir_all(&agents).unwrap();

@@ -54,16 +54,15 @@ fn metadata_without_a_resolution_is_refused() {
 
 #[test]
 fn a_tree_is_read_without_build_results() {
-    let root = std::env::temp_dir().join(format!("xtask-tree-{}", std::process::id()));
+    let directory = tempfile::tempdir().unwrap();
+    let root = directory.path();
     for folder in ["docs", "target/debug", ".ci"] {
         std::fs::create_dir_all(root.join(folder)).unwrap();
     }
     let files = ["docs/a.md", "target/debug/b.rs", ".ci/run", "lib.rs", ".git"];
     files.iter().for_each(|file| std::fs::write(root.join(file), "fn f() {}").unwrap());
     std::fs::write(root.join("docs/picture.png"), [0xff, 0xfe]).unwrap();
-    let tree = Tree::read(&root, Value::Null);
-    std::fs::remove_dir_all(&root).unwrap();
-    let tree = tree.unwrap();
+    let tree = Tree::read(root, Value::Null).unwrap();
     assert_eq!(tree.files.keys().collect::<Vec<_>>(), [".ci/run", "docs/a.md", "lib.rs"]);
     assert_eq!(tree.sources["lib.rs"].functions.len(), 1);
     assert!(tree.exists("docs/picture.png") && tree.exists("docs") && !tree.exists("doc"));
