@@ -1,247 +1,151 @@
-//! Devices and levels come and go: by the configuration, and by clients.
+//! Registers and removes fence devices and topology levels, from the CIB or for clients (FENCE-11).
 
 use std::collections::btree_map::Entry;
-use std::time::Duration;
 
-use agents::fence::{Definition, Parameters, host_list};
+use agents::fence::{Definition, Parameters, parse_host_list};
 use pcmk_proto::fencer::Verdict;
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
-use super::answers::Notice;
-use super::command::removed;
-use super::device::{Device, WATCHDOG, is_watchdog_agent};
-use super::search::SearchId;
-use super::topology::{Level, Topology};
-use super::{Engine, Wake, checks, counted};
-use crate::configured::Configured;
+use super::command::device_removed;
+use super::device::{Device, Registrant, WATCHDOG, is_watchdog_agent};
+use super::topology::{Level, LevelError};
+use super::{Engine, param_checks, pluralize};
 
-/// Devices that clients can register, as a bound.
-const DEVICES_MAX: usize = 10_000;
-/// How long the CIB manager may take to tell the first configuration before this node counts
-/// as one without devices.
-const FIRST: Duration = Duration::from_secs(5);
+/// A client cannot register a new device when this many exist.
+const MAX_DEVICES: usize = 10_000;
+
+/// Why a device was not registered.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RegisterError {
+    #[error("Cannot register device '{id}': the limit of {MAX_DEVICES} devices is reached")]
+    TooManyDevices { id: String },
+    #[error("Ignoring watchdog fence device without stonith-watchdog-timeout set.")]
+    WatchdogDisabled,
+    #[error(
+        "Ignoring watchdog fence device with unknown agent '{agent}' unequal 'fence_watchdog'."
+    )]
+    WrongWatchdogAgent { agent: String },
+    #[error("Ignoring watchdog fence device named {id} !='{WATCHDOG}'.")]
+    WrongWatchdogId { id: String },
+}
 
 impl Engine {
-    /// The configuration is being read anew: who asks for devices waits for it.
-    pub fn reading(&mut self) {
-        self.reading = true;
-    }
-
-    /// The first configuration is to come: who asks for devices waits for it, though not long,
-    /// and who wants something fenced as long as it takes.
-    pub fn begins(&mut self, now: Now) {
-        self.reading = true;
-        self.knows_levels = false;
-        self.alarms.arm(Wake::First, now.mono + FIRST);
-    }
-
-    /// Takes over what the configuration says; nothing where it could not be read.
-    pub fn configured(&mut self, now: Now, configured: Option<Configured>) {
-        self.reading = false;
-        self.alarms.disarm(&Wake::First);
-        if let Some(configured) = configured {
-            self.nodes = configured.nodes;
-            self.feature_set = configured.feature_set;
-            self.watchdog.timeout_ms = configured.watchdog_ms;
-            self.watchdog.nodes.clear();
-            self.take_levels(&configured.levels);
-            self.take_devices(now, configured.devices);
-            self.presume_watchdogs();
-            self.knows_levels = true;
-        }
-        if self.knows_levels {
-            for (asker, message) in std::mem::take(&mut self.early) {
-                if let Err(why) = self.begin_operation(now, asker.clone(), &message) {
-                    self.answer(&asker, &asker.reply(&why));
-                }
-            }
-        }
-        let waiting: Vec<SearchId> = self.searches.keys().copied().collect();
-        for search in waiting {
-            self.look(now, search);
-        }
-    }
-
-    /// Replaces the topology if the CIB's levels have changed. Until then, the levels that
-    /// clients registered stay in effect.
-    fn take_levels(&mut self, levels: &[Level]) {
-        if self.cib_levels == levels {
-            return;
-        }
-        self.cib_levels = levels.to_vec();
-        let mut topology = Topology::default();
-        let added: Vec<(String, Verdict)> = levels
-            .iter()
-            .map(|level| match topology.add(level) {
-                Ok(()) => (level.label(), Verdict::ok()),
-                Err(why) => (level.label(), Verdict::invalid(ExitCode::INVALID_PARAM, why)),
-            })
-            .collect();
-        self.topology = topology;
-        for (label, verdict) in added {
-            if let Some(why) = &verdict.reason {
-                self.log(LogLevel::Warning, format!("Ignoring topology level {label}: {why}"));
-            }
-            self.notify_change(Notice::LevelAdded, &verdict, &label);
-        }
-    }
-
-    fn take_devices(&mut self, now: Now, devices: Vec<Definition>) {
-        let mut gone: Vec<String> =
-            self.devices.iter().filter(|(_, d)| d.from_cib).map(|(id, _)| id.clone()).collect();
-        let has_watchdog = devices.iter().any(|def| def.id == WATCHDOG);
-        let mut all = devices;
-        if self.watchdog.timeout_ms > 0 && !has_watchdog {
-            // Nobody has configured it: then all nodes have one.
-            let (id, agent) = (WATCHDOG.to_owned(), "fence_watchdog".to_owned());
-            all.push(Definition {
-                id,
-                agent,
-                namespace: Some("internal".into()),
-                ..Definition::default()
-            });
-        }
-        for def in all {
-            let id = def.id.clone();
-            match self.register(now, def, true) {
-                Ok(()) if self.devices.contains_key(&id) => gone.retain(|other| *other != id),
-                Ok(()) => {}
-                Err(why) => self.log(LogLevel::Error, why),
-            }
-        }
-        for id in gone {
-            self.unregister(now, &id, true);
-        }
-    }
-
-    /// Registers a device, or another definition of one.
-    ///
-    /// # Errors
-    /// Why it is not.
-    pub(super) fn register(
+    /// Registers a device, or replaces its definition.
+    pub(super) fn register_device(
         &mut self,
         now: Now,
         def: Definition,
-        from_cib: bool,
-    ) -> Result<(), String> {
-        let Some(mut def) = self.as_watchdog(def.with_plugin_wrapped())? else {
-            self.unregister(now, WATCHDOG, from_cib);
+        registrant: Registrant,
+    ) -> Result<(), RegisterError> {
+        let Some(mut def) = self.prepare_watchdog_device(def.with_plugin_wrapped())? else {
+            self.unregister_device(now, WATCHDOG, registrant);
             return Ok(());
         };
-        let odd = take_action(&mut def);
+        let action_warnings = remap_action_parameter(&mut def);
         let id = def.id.clone();
-        if !from_cib && self.devices.len() >= DEVICES_MAX && !self.devices.contains_key(&id) {
-            return Err(format!(
-                "Cannot register device '{id}': the limit of {DEVICES_MAX} devices is reached"
-            ));
+        let from_cib = registrant == Registrant::Cib;
+        if !from_cib && self.devices.len() >= MAX_DEVICES && !self.devices.contains_key(&id) {
+            return Err(RegisterError::TooManyDevices { id });
         }
         let is_same = |old: &Device| {
             old.def.agent.eq_ignore_ascii_case(&def.agent)
-                && plain(&old.def.params).eq(plain(&def.params))
+                && significant_params(&old.def.params).eq(significant_params(&def.params))
                 && (old.def.unfences == def.unfences || !from_cib)
         };
-        self.want_agent(&def.agent);
-        let is_known = self.devices.get(&id).is_some_and(is_same);
-        if !is_known {
+        self.ensure_metadata(&def.agent);
+        let is_unchanged = self.devices.get(&id).is_some_and(is_same);
+        if !is_unchanged {
             let mut device = Device::new(def);
-            for text in odd.into_iter().chain(checks::warnings(&device)) {
+            for text in action_warnings.into_iter().chain(param_checks::warnings(&device)) {
                 self.log(LogLevel::Warning, text);
             }
             if let Some(old) = self.devices.remove(&id) {
-                // What waits for it waits for the device, not for its parameters.
-                (device.from_cib, device.from_client) = (old.from_cib, old.from_client);
-                device.pending = old.pending;
+                device.inherit(old);
             }
             self.devices.insert(id.clone(), device);
-            let count = counted(self.devices.len(), "active device");
+            let count = pluralize(self.devices.len(), "active device");
             self.log(LogLevel::Notice, format!("Added '{id}' to device list ({count})"));
-            self.announce(&id);
+            self.log_device_requirements(&id);
         }
         if let Some(device) = self.devices.get_mut(&id) {
-            device.from_cib |= from_cib;
-            device.from_client |= !from_cib;
+            device.register(registrant);
         }
-        self.pump(now, &id);
+        self.start_ready_commands(now, &id);
         Ok(())
     }
 
-    /// The watchdog's device has a name and agents of its own, and is there on nodes that
-    /// have a watchdog; nothing where it is not for this node.
-    fn as_watchdog(&mut self, mut def: Definition) -> Result<Option<Definition>, String> {
-        let by_agent = is_watchdog_agent(&def.agent);
-        if def.id != WATCHDOG && !by_agent {
+    /// Validates the watchdog device, and restricts it to the local node. Its configured host list
+    /// determines which nodes have a watchdog.
+    ///
+    /// Returns `None` if that list excludes this node. Any other device is returned unchanged.
+    fn prepare_watchdog_device(
+        &mut self,
+        mut def: Definition,
+    ) -> Result<Option<Definition>, RegisterError> {
+        let has_watchdog_agent = is_watchdog_agent(&def.agent);
+        if def.id != WATCHDOG && !has_watchdog_agent {
             return Ok(Some(def));
         }
-        if self.watchdog.timeout_ms == 0 {
-            return Err(
-                "Ignoring watchdog fence device without stonith-watchdog-timeout set.".into()
-            );
+        if !self.watchdog.is_enabled() {
+            return Err(RegisterError::WatchdogDisabled);
         }
-        if !by_agent {
-            let text = "Ignoring watchdog fence device with unknown agent";
-            return Err(format!("{text} '{}' unequal 'fence_watchdog'.", def.agent));
+        if !has_watchdog_agent {
+            return Err(RegisterError::WrongWatchdogAgent { agent: def.agent });
         }
         if def.id != WATCHDOG {
-            return Err(format!("Ignoring watchdog fence device named {} !='{WATCHDOG}'.", def.id));
+            return Err(RegisterError::WrongWatchdogId { id: def.id });
         }
         let listed = def.params.get("pcmk_host_list").map_or("", String::as_str);
-        self.watchdog.nodes = host_list(listed);
-        if !self.watchdog.covers(&self.settings.own.clone()) {
+        self.watchdog.set_host_list(parse_host_list(listed));
+        if !self.watchdog.covers(&self.settings.own) {
             return Ok(None);
         }
         def.params.insert("pcmk_host_list".into(), self.settings.own.clone());
         Ok(Some(def))
     }
 
-    /// Takes a device away; one that is registered in the other way stays.
-    pub(super) fn unregister(&mut self, now: Now, id: &str, from_cib: bool) {
+    /// Removes the CIB's or the clients' registration of a device. The device is removed, and its
+    /// queued commands fail, when it has neither.
+    pub(super) fn unregister_device(&mut self, now: Now, id: &str, registrant: Registrant) {
         let Some(device) = self.devices.get_mut(id) else {
-            let count = counted(self.devices.len(), "active device");
+            let count = pluralize(self.devices.len(), "active device");
             return self.log(LogLevel::Info, format!("Device '{id}' not found ({count})"));
         };
-        if from_cib {
-            device.from_cib = false;
-        } else {
-            device.from_client = false;
-            device.verified = false;
-        }
-        if device.from_cib || device.from_client {
+        device.unregister(registrant);
+        if device.is_registered() {
             return;
         }
-        let pending = std::mem::take(&mut device.pending);
+        let pending = std::mem::take(&mut device.queue);
         self.devices.remove(id);
-        let count = counted(self.devices.len(), "active device");
+        let count = pluralize(self.devices.len(), "active device");
         self.log(LogLevel::Info, format!("Removed '{id}' from device list ({count})"));
         for command in pending {
-            self.command_ended(now, command, &removed());
+            self.on_command_result(now, command, &device_removed());
         }
-        self.look_again(now, id);
+        self.resume_searches(now, id);
     }
 
-    /// Registers a level, or takes it away.
-    pub(super) fn change_level(&mut self, level: &Level, add: bool) -> Verdict {
-        let changed = if add { self.topology.add(level) } else { self.topology.remove(level) };
-        match changed {
-            Ok(()) => Verdict::ok(),
-            Err(why) => {
-                self.log(
-                    LogLevel::Warning,
-                    format!("Ignoring topology level {}: {why}", level.label()),
-                );
-                Verdict::invalid(ExitCode::INVALID_PARAM, why)
-            }
-        }
+    /// Converts the outcome of adding or removing a level to a result, and logs an error.
+    pub(super) fn level_change_result(
+        &mut self,
+        level: &Level,
+        outcome: Result<(), LevelError>,
+    ) -> Verdict {
+        let Err(error) = outcome else { return Verdict::ok() };
+        self.log(LogLevel::Warning, format!("Ignoring topology level {}: {error}", level.label()));
+        Verdict::invalid(ExitCode::INVALID_PARAM, error.to_string())
     }
 }
 
-/// `action` is no parameter of a device, but is configured by those who know it from elsewhere: it
-/// takes the place of what is done to nodes. What is to be said of that.
-fn take_action(def: &mut Definition) -> Vec<String> {
+/// Replaces a configured `action` parameter by `pcmk_off_action` and `pcmk_reboot_action`, and
+/// returns warnings for the log. The fencer sets `action` itself, but administrators that know an
+/// agent from its command line sometimes configure it.
+fn remap_action_parameter(def: &mut Definition) -> Vec<String> {
     let Some(value) = def.params.remove("action") else { return Vec::new() };
     let id = &def.id;
-    let mut said = vec![format!(
+    let mut warnings = vec![format!(
         "{id} has 'action' parameter, which should never be specified in configuration"
     )];
     let replaced: &[&str] = match &*value {
@@ -250,26 +154,26 @@ fn take_action(def: &mut Definition) -> Vec<String> {
         _ => &["off", "reboot"],
     };
     if replaced.is_empty() {
-        said.push(format!("Ignoring action='{value}'"));
+        warnings.push(format!("Ignoring action='{value}'"));
     }
     for action in replaced {
         let name = format!("pcmk_{action}_action");
-        said.push(match def.params.entry(name) {
+        warnings.push(match def.params.entry(name) {
             Entry::Occupied(known) => {
                 format!("Ignoring action='{value}', see {} instead", known.key())
             }
-            Entry::Vacant(free) => {
-                let text = format!("Mapping action='{value}' to {}='{value}'", free.key());
-                free.insert(value.clone());
+            Entry::Vacant(vacant) => {
+                let text = format!("Mapping action='{value}' to {}='{value}'", vacant.key());
+                vacant.insert(value.clone());
                 text
             }
         });
     }
-    said
+    warnings
 }
 
-/// Parameters that make a device another one.
-fn plain(params: &Parameters) -> impl Iterator<Item = (&String, &String)> {
-    let counts = |name: &str| !name.starts_with("CRM_meta") && name != "crm_feature_set";
-    params.iter().filter(move |(name, _)| counts(name))
+/// The parameters whose change redefines a device.
+fn significant_params(params: &Parameters) -> impl Iterator<Item = (&String, &String)> {
+    let is_significant = |name: &str| !name.starts_with("CRM_meta") && name != "crm_feature_set";
+    params.iter().filter(move |(name, _)| is_significant(name))
 }

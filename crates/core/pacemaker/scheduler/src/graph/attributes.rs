@@ -1,4 +1,5 @@
-//! What an action in the graph carries: parameters, meta-attributes, who goes down.
+//! The attributes of an action in the graph: its parameters and meta-attributes, its resource, and
+//! the nodes that it takes down.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use sched_model::digest::{is_parameter_name, meta_name};
 use sched_model::{ActionIdx, Kind, RscFlags, RscIdx};
 use transition::{Resource, Text};
 
-use crate::plan::Plan;
+use super::GraphBuilder;
 
 /// Names and values.
 type Pairs = Vec<(Text, Text)>;
@@ -17,16 +18,16 @@ type Pairs = Vec<(Text, Text)>;
 /// limited number of attributes. Neither the controller nor the fencer reads them.
 const MAX_FENCING_ATTRIBUTES: usize = 512;
 
-/// Texts that many actions have, each made once.
+/// Interns the strings that many actions share.
 #[derive(Debug, Default)]
-pub(crate) struct Words {
-    /// Names of meta-attributes as they stand among parameters; some are left out there.
+pub(crate) struct StringPool {
+    /// Maps a meta-attribute's name to its `CRM_meta_` form, or to `None` if the graph omits it.
     meta: BTreeMap<Text, Option<Text>>,
     other: BTreeSet<Text>,
     feature_set: Option<Text>,
 }
 
-impl Words {
+impl StringPool {
     fn meta_name(&mut self, name: &str) -> Option<Text> {
         if let Some(known) = self.meta.get(name) {
             return known.clone();
@@ -37,7 +38,7 @@ impl Words {
         new
     }
 
-    pub(crate) fn of(&mut self, text: &str) -> Text {
+    pub(crate) fn intern(&mut self, text: &str) -> Text {
         if let Some(known) = self.other.get(text) {
             return Arc::clone(known);
         }
@@ -47,11 +48,11 @@ impl Words {
     }
 }
 
-/// Attributes by name; the first of a name counts.
+/// Collects the attributes of one action. The first value for a name wins.
 struct Attributes<'a> {
-    words: &'a mut Words,
+    strings: &'a mut StringPool,
     named: BTreeMap<Text, Text>,
-    /// Those whose names begin with a digit.
+    /// The parameters whose names begin with a digit, and so cannot be XML attributes.
     numbered: Pairs,
 }
 
@@ -73,52 +74,56 @@ impl Attributes<'_> {
     }
 
     fn add_meta(&mut self, name: &str, value: &Text) {
-        if let Some(name) = self.words.meta_name(name) {
+        if let Some(name) = self.strings.meta_name(name) {
             self.add(&name, value);
         }
     }
 
     /// Adds a meta-attribute, or replaces it.
     fn set_meta(&mut self, name: &str, value: &str) {
-        if let Some(name) = self.words.meta_name(name) {
-            self.named.insert(name, self.words.of(value));
+        if let Some(name) = self.strings.meta_name(name) {
+            self.named.insert(name, self.strings.intern(value));
         }
     }
 }
 
-impl Plan {
-    pub(super) fn graph_attributes(&mut self, at: ActionIdx) -> (Pairs, Pairs) {
-        let (rsc, node) = (self.actions[at].rsc, self.actions[at].node);
-        let of_rsc = rsc.filter(|rsc| node.is_some() || self[*rsc].kind() == Kind::Primitive);
-        let params = of_rsc.map(|rsc| self.params(rsc, node));
-        let mut words = std::mem::take(&mut self.words);
-        let feature_set = words.of("crm_feature_set");
-        let version = words.feature_set.get_or_insert_with(|| self.feature_set.to_string().into());
+impl GraphBuilder<'_> {
+    /// Returns an action's attributes, and separately the parameters whose names begin with a
+    /// digit.
+    pub(super) fn graph_attributes(&mut self, idx: ActionIdx) -> (Pairs, Pairs) {
+        let (rsc, node) = (self.cluster.actions[idx].rsc, self.cluster.actions[idx].node);
+        let of_rsc =
+            rsc.filter(|rsc| node.is_some() || self.cluster[*rsc].kind() == Kind::Primitive);
+        let params = of_rsc.map(|rsc| self.cluster.params(rsc, node));
+        let mut strings = std::mem::take(&mut self.strings);
+        let feature_set = strings.intern("crm_feature_set");
+        let version =
+            strings.feature_set.get_or_insert_with(|| self.cluster.feature_set.to_string().into());
         let named = BTreeMap::from([(feature_set, Arc::clone(version))]);
-        let mut attributes = Attributes { words: &mut words, named, numbered: Vec::new() };
-        let action = &self.actions[at];
+        let mut attributes = Attributes { strings: &mut strings, named, numbered: Vec::new() };
+        let action = &self.cluster.actions[idx];
         for (name, value) in &action.params {
             attributes.add_parameter(name, value);
         }
         for (name, value) in params.iter().flat_map(|params| params.iter()) {
             attributes.add_parameter(name, value);
         }
-        self.add_action_meta(at, &mut attributes);
+        self.add_action_meta(idx, &mut attributes);
         if let Some(rsc) = rsc {
             let mut outer = Some(rsc);
             while let Some(rsc) = outer {
-                match self[rsc].kind() {
+                match self.cluster[rsc].kind() {
                     Kind::Primitive => self.add_primitive_meta(rsc, &mut attributes),
                     Kind::Clone => self.add_clone_meta(rsc, &mut attributes),
                     Kind::Group | Kind::Bundle => {}
                 }
-                outer = self[rsc].parent;
+                outer = self.cluster[rsc].parent;
             }
-            self.add_guest_meta(at, rsc, &mut attributes);
+            self.add_guest_meta(idx, rsc, &mut attributes);
         } else if let Some(node) = node.filter(|_| action.task == Task::Stonith)
-            && !self.feature_set.has_pacemaker_3_graph()
+            && !self.cluster.feature_set.has_pacemaker_3_graph()
         {
-            for (name, value) in &self[node].attrs {
+            for (name, value) in &self.cluster[node].attrs {
                 if attributes.named.len() >= MAX_FENCING_ATTRIBUTES {
                     break;
                 }
@@ -126,18 +131,18 @@ impl Plan {
             }
         }
         let Attributes { named, numbered, .. } = attributes;
-        self.words = words;
+        self.strings = strings;
         (named.into_iter().collect(), numbered)
     }
 
-    fn add_action_meta(&self, at: ActionIdx, attributes: &mut Attributes<'_>) {
-        let action = &self.actions[at];
+    fn add_action_meta(&self, idx: ActionIdx, attributes: &mut Attributes<'_>) {
+        let action = &self.cluster.actions[idx];
         if let Some(node) = action.graph_node {
-            attributes.add_meta("on_node", &self[node].name);
-            attributes.add_meta("on_node_uuid", &self[node].id);
+            attributes.add_meta("on_node", &self.cluster[node].name);
+            attributes.add_meta("on_node_uuid", &self.cluster[node].id);
         }
         if let Some(rc) = action.expected_rc {
-            let rc = attributes.words.of(rc);
+            let rc = attributes.strings.intern(rc);
             attributes.add_meta("op_target_rc", &rc);
         }
         for (name, value) in action.meta.iter() {
@@ -147,24 +152,24 @@ impl Plan {
 
     fn add_primitive_meta(&self, rsc: RscIdx, attributes: &mut Attributes<'_>) {
         for name in ["clone", "remote-node"] {
-            if let Some(value) = self[rsc].meta(name) {
+            if let Some(value) = self.cluster[rsc].meta(name) {
                 attributes.set_meta(name, value);
             }
         }
         let mut outer = Some(rsc);
-        while let Some(at) = outer {
-            if let Some(container) = self[at].container {
-                attributes.set_meta("container", &self[container].id);
+        while let Some(idx) = outer {
+            if let Some(container) = self.cluster[idx].container {
+                attributes.set_meta("container", &self.cluster[container].id);
             }
-            outer = self[at].parent;
+            outer = self.cluster[idx].parent;
         }
-        if let Some(ip) = self[rsc].meta("external-ip") {
+        if let Some(ip) = self.cluster[rsc].meta("external-ip") {
             attributes.named.insert("pcmk_external_ip".into(), ip.into());
         }
     }
 
     fn add_clone_meta(&self, rsc: RscIdx, attributes: &mut Attributes<'_>) {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         let Some(clone) = resource.as_clone() else { return };
         let word = |flag| if resource.is(flag) { "true" } else { "false" };
         attributes.set_meta("globally-unique", word(RscFlags::UNIQUE));
@@ -181,9 +186,11 @@ impl Plan {
         }
     }
 
-    fn add_guest_meta(&self, at: ActionIdx, rsc: RscIdx, attributes: &mut Attributes<'_>) {
-        let action = &self.actions[at];
-        let Some(container) = action.node.and_then(|node| self.guest_container(node)) else {
+    /// Names the physical host for an action on a guest node.
+    fn add_guest_meta(&self, idx: ActionIdx, rsc: RscIdx, attributes: &mut Attributes<'_>) {
+        let action = &self.cluster.actions[idx];
+        let Some(container) = action.node.and_then(|node| self.cluster.guest_container(node))
+        else {
             return;
         };
         let task = match action.task {
@@ -192,23 +199,25 @@ impl Plan {
         };
         let host = match task {
             Task::Stop | Task::Stopped | Task::Demote | Task::Demoted => {
-                self.current_node(container)
+                self.cluster.current_node(container)
             }
             Task::Start | Task::Running | Task::Monitor | Task::Promote | Task::Promoted => {
-                self[container].assigned_node()
+                self.cluster[container].assigned_node()
             }
             _ => None,
         };
         if let Some(host) = host {
-            if let Some(target) = self[rsc].meta.get("container-attribute-target") {
+            if let Some(target) = self.cluster[rsc].meta.get("container-attribute-target") {
                 attributes.add_meta("container-attribute-target", target);
             }
-            attributes.add_meta("physical-host", &self[host].name);
+            attributes.add_meta("physical-host", &self.cluster[host].name);
         }
     }
 
+    /// An anonymous instance is written under the ID of its definition, with its own as the long
+    /// ID.
     pub(super) fn graph_resource(&self, rsc: RscIdx) -> Resource {
-        let resource = &self[rsc];
+        let resource = &self.cluster[rsc];
         let name = resource.history_name.as_ref();
         let (id, long_id) = match name {
             Some(name) if resource.is(RscFlags::REMOVED) => {
@@ -232,11 +241,11 @@ impl Plan {
         }
     }
 
-    /// Ids of the nodes that are down once an action is done.
-    pub(super) fn downed(&self, at: ActionIdx) -> Vec<Text> {
-        let action = &self.actions[at];
-        let Some(node) = self.graph_node(at) else { return Vec::new() };
-        let own = Arc::clone(&self[node].id);
+    /// The IDs of the nodes that are expected to leave because of an action.
+    pub(super) fn downed(&self, idx: ActionIdx) -> Vec<Text> {
+        let action = &self.cluster.actions[idx];
+        let Some(node) = self.graph_node(idx) else { return Vec::new() };
+        let own = Arc::clone(&self.cluster[node].id);
         match action.task {
             Task::DoShutdown => vec![own],
             Task::Stonith => {
@@ -245,26 +254,27 @@ impl Plan {
                     return Vec::new();
                 }
                 let mut down = vec![own];
-                if self.have_remote_nodes {
-                    // The last found to run there comes first.
-                    for rsc in self[node].running.iter().copied() {
-                        if self[rsc].is_remote_node && self[rsc].container.is_some() {
-                            let guest = self.node_named(&self[rsc].id);
-                            down.extend(guest.map(|guest| Arc::clone(&self[guest].id)));
+                if self.cluster.have_remote_nodes {
+                    // Fencing a host also takes down its guests.
+                    for rsc in self.cluster[node].running.iter().copied() {
+                        if self.cluster[rsc].is_remote_node && self.cluster[rsc].container.is_some()
+                        {
+                            let guest = self.cluster.node_named(&self.cluster[rsc].id);
+                            down.extend(guest.map(|guest| Arc::clone(&self.cluster[guest].id)));
                         }
                     }
                 }
                 down
             }
             Task::Stop => {
-                let Some(rsc) = action.rsc.filter(|rsc| self[*rsc].is_remote_node) else {
+                let Some(rsc) = action.rsc.filter(|rsc| self.cluster[*rsc].is_remote_node) else {
                     return Vec::new();
                 };
                 let migrates = action.before.iter().any(|input| {
-                    let input = &self.actions[input.action];
+                    let input = &self.cluster.actions[input.action];
                     input.rsc == Some(rsc) && input.task == Task::MigrateFrom
                 });
-                if migrates { Vec::new() } else { vec![Arc::clone(&self[rsc].id)] }
+                if migrates { Vec::new() } else { vec![Arc::clone(&self.cluster[rsc].id)] }
             }
             _ => Vec::new(),
         }

@@ -1,0 +1,78 @@
+//! The fencing configuration of one node, and queries on it for tools that run no agent.
+
+use std::ops::RangeInclusive;
+
+use agents::fence::{AgentCapabilities, Definition};
+use pcmk_types::FeatureSet;
+
+use super::device::{Device, HostCheck, WATCHDOG, is_watchdog_agent};
+use super::nodes::Nodes;
+use super::topology::{Level, Matches, Topology};
+
+/// The part of the CIB that the fencer of one node needs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Configured=FencingConfig"]
+pub struct Configured {
+    /// The fence devices that this node may use.
+    pub devices: Vec<Definition>,
+    /// The levels of the fencing topology, including invalid ones.
+    pub levels: Vec<Level>,
+    /// `stonith-watchdog-timeout` in milliseconds, or 0 if watchdog fencing is disabled.
+    pub watchdog_ms: u64,
+    pub nodes: Nodes,
+    /// A log line for each device that this node must not use, with the reason.
+    pub ignored_devices: Vec<String>,
+    /// The feature set whose defaults apply to devices.
+    pub feature_set: FeatureSet,
+}
+
+/// A device that may be able to fence a target.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Reach=CandidateDevice"]
+pub struct Reach<'a> {
+    pub device: &'a Definition,
+    /// Whether only the agent's `list` or `status` action can confirm that the device fences the
+    /// target.
+    pub needs_agent: bool,
+    /// The range of the delay before the device executes a reboot.
+    pub delay_s: RangeInclusive<i64>,
+}
+
+impl Configured {
+    /// The devices that this node could use against `target`, apart from the watchdog.
+    pub fn devices_for(&self, target: &str) -> Vec<Reach<'_>> {
+        let devices = self.devices.iter().filter(|def| !is_watchdog_agent(&def.agent));
+        let candidates = devices.filter_map(|def| {
+            let device = Device::new(def.clone());
+            let needs_agent = match device.host_check(&AgentCapabilities::default()) {
+                HostCheck::StaticList if device.lists_target(target) => false,
+                HostCheck::StaticList | HostCheck::Invalid(_) => return None,
+                // The default depends on the agent's metadata.
+                HostCheck::None => device.param("pcmk_host_check").is_none(),
+                HostCheck::DynamicList | HostCheck::Status => true,
+            };
+            let delay = device.delay("reboot", Some(target));
+            let longest = if delay.max_s > 0 { delay.max_s } else { delay.base_s };
+            Some(Reach { device: def, needs_agent, delay_s: delay.base_s.min(longest)..=longest })
+        });
+        candidates.collect()
+    }
+
+    /// Whether the cluster relies on `target` to reset itself.
+    pub fn has_watchdog(&self, target: &str) -> bool {
+        let device = self.devices.iter().find(|def| def.id == WATCHDOG).cloned().map(Device::new);
+        self.watchdog_ms > 0
+            && device.is_none_or(|it| !it.has_host_list() || it.lists_target(target))
+    }
+
+    /// The device IDs of each topology level that applies to `target`, in order.
+    pub fn levels_for(&self, target: &str, matches: Matches) -> Vec<Vec<String>> {
+        let mut topology = Topology::default();
+        for level in &self.levels {
+            // The fencer ignores an invalid level too.
+            let _ = topology.add(level);
+        }
+        let levels = topology.levels_for(target, matches, &self.nodes.attributes);
+        levels.into_iter().flat_map(|levels| levels.values().cloned()).collect()
+    }
+}

@@ -1,0 +1,538 @@
+//! Unpacks the history of one resource on one node, and applies the resulting state.
+
+use std::sync::Arc;
+
+use pcmk_types::key::{clone_strip, clone_zero, op_key};
+use pcmk_types::number::integer;
+use pcmk_types::score::INFINITY;
+use pcmk_types::{ExecStatus, Task};
+
+use crate::cluster::{Cluster, Whence};
+use crate::definition::{Definition, Kind};
+use crate::flags::{ActionFlags, RscFlags};
+use crate::history::{EntryId, RscHistory};
+use crate::ids::{NodeIdx, RscIdx};
+use crate::node::NodeKind;
+use crate::node_table::{Entry, NodeTable};
+use crate::reasons::Cause;
+use crate::role::{MultiplyActive, OnFail, Role};
+
+impl Cluster {
+    /// Unpacks an `lrm_resource` element. Returns the resource that it belongs to, which is created
+    /// as an orphan if it is not configured.
+    pub(super) fn unpack_rsc_history(
+        &mut self,
+        node: NodeIdx,
+        history: &RscHistory,
+    ) -> Option<RscIdx> {
+        let Some(name) = history.id.as_deref() else {
+            let text = "Ignoring invalid lrm_resource entry: No id";
+            self.reports.tolerated_error("unpack_lrm_resource", text);
+            return None;
+        };
+        let no_entries = history.entries().len() == 0;
+        if no_entries && !self.options.shutdown_lock {
+            return None;
+        }
+        let rsc = match self.find_for_history(node, name) {
+            Some(rsc) => rsc,
+            None if no_entries => return None,
+            None => self.add_orphan(name, history)?,
+        };
+        if self.options.shutdown_lock {
+            self.read_shutdown_lock(history, rsc, node);
+        }
+        let saved_role = std::mem::replace(&mut self[rsc].role, Role::Unknown);
+        let sorted = self.histories.sorted(history.entries());
+        let (mut last_failure, mut on_fail) = (None, OnFail::Ignore);
+        for entry in &sorted {
+            self.unpack_entry(rsc, node, *entry, &mut last_failure, &mut on_fail);
+        }
+        self.add_active_recurring(rsc, node, &sorted);
+        self.apply_state(rsc, node, on_fail);
+        self.apply_target_role(rsc);
+        self[rsc].role = self[rsc].role.max(saved_role);
+        Some(rsc)
+    }
+
+    pub(super) fn apply_target_role(&mut self, rsc: RscIdx) {
+        if let Some(target) = self.target_role(rsc) {
+            let next = self[rsc].next_role;
+            if next == Role::Unknown || target < next {
+                self[rsc].next_role = target;
+            }
+        }
+    }
+
+    fn read_shutdown_lock(&mut self, history: &RscHistory, rsc: RscIdx, node: NodeIdx) {
+        let Some(since) = history.attr("shutdown-lock").and_then(integer) else { return };
+        let limit = self.options.shutdown_lock_limit;
+        if since == 0 {
+            return;
+        }
+        if limit > 0 && self.now > since.saturating_add(limit) {
+            self.clear_history(rsc, node);
+        } else {
+            self[rsc].lock_node = Some(node);
+            self[rsc].lock_time = since;
+        }
+    }
+
+    /// Finds the resource for a history ID on a node. For an anonymous clone, this chooses an
+    /// instance.
+    pub(super) fn find_for_history(&mut self, node: NodeIdx, name: &str) -> Option<RscIdx> {
+        let mut rsc = self.find(name).or_else(|| self.add_surplus_instance(name));
+        let parent = match rsc {
+            Some(found) if self[found].kind() > Kind::Primitive => return None,
+            Some(found) => Some(self.uber_parent(found)),
+            None => {
+                let zero = self.find(&clone_zero(name));
+                rsc = zero.filter(|zero| !self[*zero].is(RscFlags::UNIQUE));
+                rsc.map(|zero| self.uber_parent(zero))
+            }
+        };
+        if let Some(parent) = parent
+            && self.is_anonymous_clone(parent)
+        {
+            rsc = match self[parent].parent {
+                Some(bundle) => self.replica_on(bundle, node),
+                None => self.find_anonymous(node, parent, clone_strip(name)),
+            };
+        }
+        let found = rsc?;
+        if name != &*self[found].id && self[found].history_name.as_deref() != Some(name) {
+            self.set_history_name(found, Some(name));
+        }
+        Some(found)
+    }
+
+    /// [SCHED-49] An instance of a unique clone beyond `clone-max`. Upstream makes it a removed
+    /// resource of its own, which stops without the clone's orders and notifications.
+    fn add_surplus_instance(&mut self, name: &str) -> Option<RscIdx> {
+        const MAX_SURPLUS: i64 = 1024;
+        let number = integer(name.rsplit_once(':')?.1)?;
+        let clone = self.uber_parent(self.find(&clone_zero(name))?);
+        let applies = self.verdict.is_planned
+            && self.options.stop_removed
+            && self.is_unique_clone(clone)
+            && self[clone].parent.is_none();
+        let total = self[clone].as_clone().filter(|_| applies)?.total;
+        let missing = number.saturating_sub(i64::from(total) - 1);
+        for _ in 0..(missing <= MAX_SURPLUS).then_some(missing)? {
+            self.add_instance(clone).ok()?;
+        }
+        self.find(name)
+    }
+
+    fn replica_on(&self, bundle: RscIdx, node: NodeIdx) -> Option<RscIdx> {
+        let bundle = self[bundle].as_bundle()?;
+        bundle.replicas.iter().find(|replica| replica.node == Some(node))?.child
+    }
+
+    /// Finds the resource with this name in a clone instance, which may be a group.
+    #[deprecated = "later:in_instance=find_in_instance"]
+    pub fn in_instance(&self, instance: RscIdx, name: &str) -> Option<RscIdx> {
+        let resource = &self[instance];
+        let in_clone = self[self.uber_parent(instance)].kind() == Kind::Clone;
+        if in_clone && (&*resource.id == name || &*resource.def.id == name) {
+            return Some(instance);
+        }
+        resource.children.iter().find_map(|child| self.in_instance(*child, name))
+    }
+
+    /// Chooses the instance of an anonymous clone for a node's history: the one that is already
+    /// partly active or pending there, or else the first inactive one, or else a new orphan.
+    fn find_anonymous(&mut self, node: NodeIdx, clone: RscIdx, name: &str) -> Option<RscIdx> {
+        let (mut found, mut inactive, mut skip_inactive) = (None, None, false);
+        for child in self[clone].children.clone() {
+            if found.is_some() {
+                break;
+            }
+            let locations = self.locations(child, Whence::CurrentOrPending);
+            if let Some(first) = locations.first() {
+                if *first == node {
+                    found = self.in_instance(child, name);
+                    if found.is_some_and(|rsc| !self[rsc].running_on.is_empty()) {
+                        (found, skip_inactive) = (None, true);
+                    }
+                }
+            } else if !skip_inactive && inactive.is_none() && !self[child].is(RscFlags::BLOCKED) {
+                inactive = self
+                    .in_instance(child, name)
+                    .filter(|rsc| self[*rsc].pending_node.is_none_or(|pending| pending == node));
+            }
+        }
+        if found.is_none() && !skip_inactive {
+            found = inactive;
+        }
+        let lost = !self[node].online || self[node].unclean;
+        let has_instance_per_node = self[clone]
+            .as_clone()
+            .is_some_and(|data| usize::try_from(data.max).is_ok_and(|max| max == self.nodes.len()));
+        // An instance that does not require fencing may start elsewhere at once, so the history
+        // of a lost node must not use it up.
+        let found = found.filter(|rsc| {
+            self[*rsc].is(RscFlags::NEEDS_FENCING)
+                || !lost
+                || self.is_guest(node)
+                || has_instance_per_node
+        });
+        found.or_else(|| {
+            let orphan = self.add_instance(clone).ok()?;
+            self.in_instance(orphan, name)
+        })
+    }
+
+    /// Creates an orphan: a resource that has history but is not configured.
+    pub(super) fn add_orphan(&mut self, name: &str, history: &RscHistory) -> Option<RscIdx> {
+        let definition = Arc::new(Definition::of_history(name, history));
+        let rsc = self.unpack_resource(&definition, None, None).ok()?;
+        if definition.is_remote_connection() {
+            let node = self
+                .node_named(name)
+                .unwrap_or_else(|| self.create_node(name, name, NodeKind::Remote, 0));
+            self.link_remote_node(rsc);
+            self[node].shutdown = true;
+        }
+        if history.attr("container").is_some() {
+            self[rsc].flags.set(RscFlags::REMOVED_FILLER);
+        }
+        self[rsc].flags.set(RscFlags::REMOVED);
+        self.top.push(rsc);
+        self.because(|cluster| {
+            let cause = Cause::new("removed", "it is not in the configuration");
+            let state = cluster.histories.states.iter().find(|state| {
+                state.resources.iter().any(|known| known.id.as_deref() == Some(name))
+            });
+            let node = state.and_then(|state| cluster.node_with(state.id.as_deref()?, None));
+            let entry = node.and_then(|node| {
+                let node = &cluster[node].name;
+                cluster.last_entry(node, name).map(|entry| (Arc::clone(node), entry))
+            });
+            match entry {
+                Some((node, entry)) => cause.done(&node, &entry),
+                None => cause,
+            }
+        });
+        if self.options.stop_removed {
+            self.add_score_everywhere(rsc, -INFINITY);
+        } else {
+            self[rsc].flags.clear(RscFlags::MANAGED);
+        }
+        Some(rsc)
+    }
+
+    /// Creates optional actions for the recurring operations that are active, so that they are not
+    /// scheduled again.
+    fn add_active_recurring(&mut self, rsc: RscIdx, node: NodeIdx, sorted: &[EntryId]) {
+        let (start, stop) = self.histories.active_range(sorted);
+        if !self[node].online {
+            return;
+        }
+        for (at, entry) in (0_i64..).zip(sorted) {
+            if (start < stop && at <= stop) || at < start {
+                continue;
+            }
+            let entry = &self.histories[*entry];
+            let task = entry.task.clone().unwrap_or_default();
+            let interval_ms = entry.interval_ms;
+            if interval_ms == 0 || entry.status == Some(ExecStatus::Pending) {
+                continue;
+            }
+            let key = op_key(&self[rsc].id, &task, interval_ms);
+            self.rsc_action(rsc, &key, task, Some(node), true);
+        }
+    }
+
+    /// Applies the role and the `on-fail` response that result from a resource's history on a node.
+    /// This corresponds to upstream's `process_rsc_state`.
+    fn apply_state(&mut self, rsc: RscIdx, node: NodeIdx, on_fail: OnFail) {
+        self.mark_known(rsc, node);
+        self.fence_if_lost(rsc, node);
+        let recorded_on_fail = on_fail;
+        // Fencing recovers everything on an unclean node, so no other response is needed.
+        let on_fail = if self[node].unclean { OnFail::Ignore } else { on_fail };
+        self.apply_on_fail(rsc, node, on_fail);
+        if self[rsc].is(RscFlags::FAILED)
+            && self[rsc].is_remote_node
+            && let Some(remote_node) = self.node_named(&self[rsc].id)
+            && self[remote_node].unclean
+        {
+            self[remote_node].unseen = false;
+        }
+        if !matches!(self[rsc].role, Role::Stopped | Role::Unknown) {
+            self.log_if_removed(rsc, node);
+            self.add_running(rsc, node, recorded_on_fail != OnFail::Ignore);
+            match on_fail {
+                OnFail::Ignore => {}
+                OnFail::Demote | OnFail::Block => self[rsc].flags.set(RscFlags::FAILED),
+                _ => self[rsc].flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED),
+            }
+        } else if self[rsc].history_name.as_deref().is_some_and(|name| name.contains(':')) {
+            self.set_history_name(rsc, None);
+        } else {
+            for stop in self.actions_for(rsc, &Task::Stop, Some(node)) {
+                self.actions[stop].flags.set(ActionFlags::OPTIONAL);
+            }
+        }
+        let resource = &mut self[rsc];
+        if resource.role == Role::Stopped
+            && resource.partial_source == Some(node)
+            && resource.partial_target.is_some()
+            && !resource.running_on.is_empty()
+        {
+            resource.role = Role::Started;
+        }
+    }
+
+    /// Records that a resource's state on a node is known. For an anonymous instance, that also
+    /// holds for its ancestors.
+    fn mark_known(&mut self, rsc: RscIdx, node: NodeIdx) {
+        if self[rsc].role == Role::Unknown {
+            return;
+        }
+        let mut at = Some(rsc);
+        while let Some(rsc) = at {
+            self[rsc].known_on.insert(node);
+            if self[rsc].is(RscFlags::UNIQUE) {
+                break;
+            }
+            at = self[rsc].parent;
+        }
+    }
+
+    /// [SCHED-57] Whether a deleted resource is on a node that has shut down cleanly, and known on
+    /// a node in maintenance. That makes it unmanaged only once that node's history has been read.
+    fn was_left_for_maintenance(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let has_history = |other: &NodeIdx| {
+            self[*other].maintenance
+                && self.histories.of(&self[*other].name, &self[rsc].id).next().is_some()
+        };
+        self.verdict.is_planned
+            && self[rsc].is(RscFlags::REMOVED)
+            && !self[node].is_remote()
+            && !self[node].unclean
+            && self.node_order.iter().any(has_history)
+    }
+
+    /// Schedules the fencing of an offline node on which a managed resource is recorded as active.
+    pub(super) fn fence_if_lost(&mut self, rsc: RscIdx, node: NodeIdx) {
+        let resource = &self[rsc];
+        let state = &self[node];
+        if resource.role <= Role::Stopped
+            || state.online
+            || state.maintenance
+            || !resource.is(RscFlags::MANAGED)
+            || self.was_left_for_maintenance(rsc, node)
+        {
+            return;
+        }
+        let id = Arc::clone(&resource.id);
+        let mut reason = format!("{id} is thought to be active there");
+        if self.is_guest(node) {
+            self[rsc].flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
+        } else if self.options.fencing {
+            let connection = self[node].connection;
+            if self[node].is_remote()
+                && connection.is_some_and(|rsc| !self[rsc].is(RscFlags::FAILED))
+            {
+                self[node].unseen = true;
+                reason = format!(
+                    "{id} is active there (fencing will be revoked if remote connection can be \
+                     re-established elsewhere)"
+                );
+            }
+        } else {
+            return;
+        }
+        self.fence_node_for(node, rsc, &reason);
+    }
+
+    /// Applies the `on-fail` response to a failure.
+    fn apply_on_fail(&mut self, rsc: RscIdx, node: NodeIdx, on_fail: OnFail) {
+        const FAILED: RscFlags = RscFlags::FAILED.with(RscFlags::STOP_IF_FAILED);
+        let active = !matches!(self[rsc].role, Role::Stopped | Role::Unknown);
+        match on_fail {
+            OnFail::Ignore => {}
+            OnFail::Demote => {
+                self[rsc].flags.set(RscFlags::FAILED);
+                self.task_action(rsc, Task::Demote, Some(node), false);
+            }
+            OnFail::Fence => {
+                let reason = format!("{} failed there", self[rsc].id);
+                self.fence_node_for(node, rsc, &reason);
+            }
+            OnFail::Standby => {
+                self[node].standby = true;
+                self[node].standby_onfail = true;
+            }
+            OnFail::Block => {
+                self[rsc].flags.clear(RscFlags::MANAGED);
+                self[rsc].flags.set(RscFlags::BLOCKED);
+            }
+            OnFail::Ban => {
+                self.because(|cluster| {
+                    let failure = cluster.reasons.as_ref().and_then(|l| l.failure(rsc, node));
+                    let text = format!("it failed on {} (on-fail=migrate)", cluster[node].name);
+                    Cause::new("failure", text).of(cluster, rsc).after(failure)
+                });
+                self.add_score(rsc, node, -INFINITY);
+            }
+            OnFail::Stop => self[rsc].next_role = Role::Stopped,
+            OnFail::Restart => {
+                if active {
+                    self[rsc].flags.set(FAILED);
+                    self.task_action(rsc, Task::Stop, Some(node), false);
+                }
+            }
+            OnFail::RestartContainer => {
+                self[rsc].flags.set(FAILED);
+                match self[rsc].container {
+                    Some(container) if self.is_bundled(rsc) => self.stop_needed.push(container),
+                    Some(container) => {
+                        self.task_action(container, Task::Stop, Some(node), false);
+                    }
+                    None if active => {
+                        self.task_action(rsc, Task::Stop, Some(node), false);
+                    }
+                    None => {}
+                }
+            }
+            OnFail::ResetRemote => {
+                self[rsc].flags.set(FAILED);
+                self.reset_remote(rsc, node);
+            }
+        }
+    }
+
+    fn reset_remote(&mut self, rsc: RscIdx, node: NodeIdx) {
+        if self.options.fencing
+            && self[rsc].is_remote_node
+            && let Some(remote_node) = self.node_named(&self[rsc].id)
+            && self.is_remote_node(remote_node)
+            && !self[remote_node].remote_was_fenced
+        {
+            self.fence_node(remote_node, "remote connection is unrecoverable", false);
+        }
+        if self[rsc].role > Role::Stopped {
+            self.task_action(rsc, Task::Stop, Some(node), false);
+        }
+        if self[rsc].remote_reconnect_ms != 0 {
+            self[rsc].next_role = Role::Stopped;
+        }
+    }
+
+    /// Logs what will happen to an active resource that is no longer configured.
+    fn log_if_removed(&self, rsc: RscIdx, node: NodeIdx) {
+        if !self[rsc].is(RscFlags::REMOVED) {
+            return;
+        }
+        self.reports.log_notice("process_rsc_state", || {
+            let (id, node) = (&self[rsc].id, &self[node].name);
+            if self[rsc].is(RscFlags::MANAGED) {
+                format!(
+                    "Removed resource {id} is active on {node} and will be stopped when possible"
+                )
+            } else {
+                format!(
+                    "Removed resource {id} must be stopped manually on {node} because \
+                     stop-orphan-resources is set to false"
+                )
+            }
+        });
+    }
+
+    /// Records that a resource is active on a node, and so are its ancestors.
+    pub(super) fn add_running(&mut self, rsc: RscIdx, node: NodeIdx, failed: bool) {
+        if self[rsc].running_on.contains(&node) {
+            return;
+        }
+        self[rsc].running_on.push(node);
+        if self[rsc].kind() == Kind::Primitive {
+            self[node].running.push(rsc);
+            self.add_priority(rsc, node, failed);
+            if self[node].maintenance {
+                self[rsc].flags.clear(RscFlags::MANAGED);
+                self[rsc].flags.set(RscFlags::MAINTENANCE);
+            }
+        }
+        if !self[rsc].is(RscFlags::MANAGED) {
+            self.because(|cluster| {
+                let text = "it is active there and unmanaged";
+                Cause::new("unmanaged", text).of(cluster, rsc)
+            });
+            self.add_score(rsc, node, INFINITY);
+            let mut at = self[rsc].parent;
+            let counts = self[node].online || self.feature_set.has_active_unmanaged_parents();
+            while let Some(parent) = at.filter(|_| counts) {
+                self[parent].running_on.push(node);
+                at = self[parent].parent;
+            }
+            return;
+        }
+        if self[rsc].kind() == Kind::Primitive
+            && self.active_count(rsc) > 1
+            && !self.is_only_migrating(rsc)
+        {
+            self.apply_multiple_active(rsc);
+        }
+        if let Some(parent) = self[rsc].parent {
+            self.add_running(parent, node, false);
+        }
+    }
+
+    /// Adds a resource's priority to its node, and to a guest node's host, for
+    /// `priority-fencing-delay`. A promoted instance counts one more.
+    fn add_priority(&mut self, rsc: RscIdx, node: NodeIdx, failed: bool) {
+        let resource = &self[rsc];
+        if resource.priority == 0 || failed {
+            return;
+        }
+        let priority = resource.priority + i32::from(resource.role == Role::Promoted);
+        self[node].priority = self[node].priority.saturating_add(priority);
+        if let Some(container) = self.guest_container(node) {
+            for host in self[container].running_on.clone() {
+                self[host].priority = self[host].priority.saturating_add(priority);
+            }
+        }
+    }
+
+    fn apply_multiple_active(&mut self, rsc: RscIdx) {
+        let block = |resource: &mut crate::resource::Resource| {
+            resource.flags.clear(RscFlags::MANAGED);
+            resource.flags.set(RscFlags::BLOCKED);
+        };
+        match self[rsc].multiply_active {
+            MultiplyActive::Stop => {
+                let banned = self.banned_everywhere();
+                self[rsc].allowed = banned;
+                self.because(|cluster| {
+                    let text = "it is active on more than one node (multiple-active=stop_only)";
+                    let remedy = "Make sure that nothing starts it outside the cluster.";
+                    Cause::new("multiple-active", text).of(cluster, rsc).with_remedy(remedy)
+                });
+                self.settle(rsc);
+            }
+            MultiplyActive::Block => {
+                block(&mut self[rsc]);
+                let Some(parent) = self[rsc].parent else { return };
+                let is_group_or_bundle = matches!(self[parent].kind(), Kind::Group | Kind::Bundle);
+                if is_group_or_bundle && self[parent].multiply_active == MultiplyActive::Block {
+                    for child in self[parent].children.clone() {
+                        block(&mut self[child]);
+                    }
+                }
+            }
+            MultiplyActive::Restart | MultiplyActive::Unexpected => {}
+        }
+    }
+
+    /// A table of allowed nodes in which every node is banned.
+    pub(super) fn banned_everywhere(&self) -> NodeTable {
+        let mut table = NodeTable::default();
+        for node in &self.node_order {
+            table.insert(*node, Entry::scored(-INFINITY, self[*node].discovery));
+        }
+        table
+    }
+}

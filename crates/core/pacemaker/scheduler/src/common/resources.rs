@@ -1,0 +1,152 @@
+//! Queries on groups, clones and bundles, and on their members and instances.
+
+use pcmk_types::Task;
+use sched_model::node_table::Entry;
+use sched_model::resource::{Replica, Variant};
+use sched_model::{Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
+
+use super::nodes::preferred_nodes;
+
+/// The task of a member that corresponds to a task of its group or clone. A primitive has no
+/// completion events, so the action itself takes their place.
+pub(crate) fn member_task(task: &Task, primitive: bool) -> Task {
+    match task {
+        Task::Stopped if primitive => Task::Stop,
+        Task::Running if primitive => Task::Start,
+        Task::Promoted if primitive => Task::Promote,
+        Task::Demoted if primitive => Task::Demote,
+        Task::Stop
+        | Task::Stopped
+        | Task::Start
+        | Task::Running
+        | Task::Promote
+        | Task::Promoted
+        | Task::Demote
+        | Task::Demoted
+        | Task::Notify
+        | Task::Notified
+        | Task::Monitor
+        | Task::DoShutdown
+        | Task::Stonith => task.clone(),
+        _ => Task::NoAction,
+    }
+}
+
+/// The number at the end of an instance's or a replica's ID.
+pub(crate) fn instance_number(id: &str) -> i64 {
+    let idx = id.rfind(':').or_else(|| id.rfind('-'));
+    idx.map_or(0, |idx| pcmk_types::number::integer(&id[idx + 1..]).unwrap_or(0))
+}
+
+/// A resource and its ancestors, innermost first.
+pub(crate) fn lineage(cluster: &Cluster, rsc: RscIdx) -> impl Iterator<Item = RscIdx> {
+    std::iter::successors(Some(rsc), move |rsc| cluster[*rsc].parent)
+}
+
+/// All resources that have no children.
+pub(crate) fn primitives(cluster: &Cluster) -> Vec<RscIdx> {
+    let (mut open, mut found) = (cluster.top.clone(), Vec::new());
+    while let Some(rsc) = open.pop() {
+        open.extend(&cluster[rsc].children);
+        found.extend(cluster[rsc].children.is_empty().then_some(rsc));
+    }
+    found
+}
+
+/// A copy of a bundle's replicas, so that the caller can change the cluster while it iterates.
+pub(crate) fn replicas(cluster: &Cluster, bundle: RscIdx) -> Vec<Replica> {
+    cluster[bundle].as_bundle().map(|bundle| bundle.replicas.clone()).unwrap_or_default()
+}
+
+/// The instances of a clone, or the containers of a bundle.
+pub(crate) fn instances_of(cluster: &Cluster, rsc: RscIdx) -> Vec<RscIdx> {
+    match cluster[rsc].as_bundle() {
+        Some(bundle) => bundle.replicas.iter().map(|replica| replica.container).collect(),
+        None => cluster[rsc].children.clone(),
+    }
+}
+
+/// Whether a resource is a clone or a bundle.
+pub(crate) fn has_instances(cluster: &Cluster, rsc: RscIdx) -> bool {
+    cluster[rsc].kind() >= Kind::Clone
+}
+
+/// The maximum number of a resource's instances on one node.
+pub(crate) fn max_per_node(cluster: &Cluster, rsc: RscIdx) -> i32 {
+    match &cluster[rsc].variant {
+        Variant::Primitive | Variant::Group(_) => 1,
+        Variant::Clone(clone) => clone.node_max,
+        Variant::Bundle(bundle) => bundle.per_host,
+    }
+}
+
+/// Whether a resource is a group whose members must run on the same node.
+pub(crate) fn is_colocated_group(cluster: &Cluster, rsc: RscIdx) -> bool {
+    cluster[rsc].as_group().is_some_and(|group| group.colocated)
+}
+
+pub(crate) fn is_fully_managed(cluster: &Cluster, rsc: RscIdx) -> bool {
+    cluster[rsc].is(RscFlags::MANAGED)
+        && cluster[rsc].children.iter().all(|child| is_fully_managed(cluster, *child))
+}
+
+pub(crate) fn sort_instances_by_number(cluster: &mut Cluster, clone: RscIdx) {
+    let instances = &cluster[clone].children;
+    let numbered = instances.iter().map(|rsc| (instance_number(&cluster[*rsc].id), *rsc));
+    let mut numbered: Vec<(i64, RscIdx)> = numbered.collect();
+    numbered.sort_by_key(|(number, _)| *number);
+    cluster[clone].children = numbered.into_iter().map(|(_, rsc)| rsc).collect();
+}
+
+/// A node's entry in the allowed nodes of an instance's clone or bundle.
+pub(crate) fn parent_entry(cluster: &Cluster, instance: RscIdx, node: NodeIdx) -> Option<&Entry> {
+    let top = cluster[instance].parent.unwrap_or(instance);
+    cluster[top].allowed.get(node)
+}
+
+/// The instance of `rsc` that `match_rsc` is interleaved with: the one in this role on the same
+/// node. If `match_rsc` has no node, its allowed nodes are tried in order of preference. `current`
+/// selects the current nodes and roles instead of the assigned ones.
+pub(crate) fn compatible_instance(
+    cluster: &Cluster,
+    match_rsc: RscIdx,
+    rsc: RscIdx,
+    role: Role,
+    current: bool,
+) -> Option<RscIdx> {
+    let instances = instances_of(cluster, rsc);
+    let on = |node: NodeIdx| {
+        let mut instances = instances.iter().copied();
+        instances.find(|instance| instance_matches(cluster, *instance, node, role, current))
+    };
+    let whence = if current { Whence::Current } else { Whence::Assigned };
+    if let Some(node) = cluster.location(match_rsc, whence) {
+        return on(node);
+    }
+    let nodes = preferred_nodes(cluster, &cluster[match_rsc].allowed, None);
+    nodes.into_iter().find_map(on)
+}
+
+pub(crate) fn instance_matches(
+    cluster: &Cluster,
+    instance: RscIdx,
+    node: NodeIdx,
+    role: Role,
+    current: bool,
+) -> bool {
+    node_in_role(cluster, instance, role, current) == Some(node)
+}
+
+/// The node of an instance that has this role and is not blocked. `Role::Unknown` matches any role.
+pub(crate) fn node_in_role(
+    cluster: &Cluster,
+    instance: RscIdx,
+    role: Role,
+    current: bool,
+) -> Option<NodeIdx> {
+    let has_role = role == Role::Unknown || role == cluster.state(instance, current);
+    if !has_role || cluster.any_has(instance, RscFlags::BLOCKED) {
+        return None;
+    }
+    cluster.location(instance, if current { Whence::Current } else { Whence::Assigned })
+}

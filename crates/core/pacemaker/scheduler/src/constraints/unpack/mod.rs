@@ -1,0 +1,187 @@
+//! Unpacks the `constraints` section of the CIB. Invalid constraints are reported and ignored.
+
+mod colocation;
+mod location;
+mod order;
+mod sets;
+mod ticket;
+
+use std::sync::Arc;
+
+use ha_xml::NodeRef;
+use sched_model::report::Kind;
+use sched_model::rules::applies;
+use sched_model::{Cluster, Relation, RscFlags, RscIdx};
+
+use super::{AddOrderings, Constraints, Endpoint};
+
+const LOG_FUNCTION: &str = "pcmk__unpack_constraints";
+
+/// Builds the constraint tables from node health and the `constraints` section.
+///
+/// A ticket constraint takes effect at once: it may ban or block resources and mark nodes as
+/// unclean.
+pub(crate) fn unpack_constraints(cluster: &mut Cluster) -> Constraints {
+    let constraints = Constraints::new(cluster.resources.len());
+    let mut unpacker = ConstraintUnpacker { cluster, constraints };
+    unpacker.apply_node_health();
+    unpacker.unpack_section();
+    unpacker.constraints
+}
+
+struct ConstraintUnpacker<'a> {
+    cluster: &'a mut Cluster,
+    constraints: Constraints,
+}
+
+impl AddOrderings for ConstraintUnpacker<'_> {
+    fn add_order(&mut self, first: Endpoint, then: Endpoint, relation: Relation) {
+        self.constraints.orderings.add(self.cluster, first, then, relation);
+    }
+}
+
+impl ConstraintUnpacker<'_> {
+    fn unpack_section(&mut self) {
+        let document = Arc::clone(&self.cluster.document);
+        let section = document.root().child("configuration").and_then(|c| c.child("constraints"));
+        let constraints = section.into_iter().flat_map(ha_xml::NodeRef::elements);
+        for constraint in constraints {
+            let Some(id) = constraint.attr("id").filter(|id| !id.is_empty()) else {
+                let text = format!("Ignoring <{}> constraint without id", constraint.name());
+                self.cluster.reports.config_error(LOG_FUNCTION, text);
+                continue;
+            };
+            let facts = self.cluster.facts();
+            let lifetime =
+                constraint.child("lifetime").filter(|_| !self.cluster.feature_set.has_schema_4_0());
+            if lifetime.is_some() {
+                let text = format!(
+                    "Support for 'lifetime' element (in {id}) is deprecated and will be dropped in \
+                     a later release"
+                );
+                self.cluster.reports.tolerated_warning(LOG_FUNCTION, text);
+            }
+            if lifetime.is_some_and(|lifetime| !applies(lifetime, &facts)) {
+                continue;
+            }
+            match constraint.name() {
+                "rsc_order" => self.unpack_order(constraint),
+                "rsc_colocation" => self.unpack_colocation(constraint),
+                "rsc_location" => self.unpack_location(constraint),
+                "rsc_ticket" => self.unpack_ticket(constraint),
+                other => {
+                    let text = format!("Unsupported constraint type: {other}");
+                    self.cluster.reports.config_error(LOG_FUNCTION, text);
+                }
+            }
+        }
+    }
+
+    /// Reports that a constraint is ignored because a name is neither a resource nor a template or
+    /// tag that has resources.
+    fn report_invalid_reference(
+        &self,
+        function: &'static str,
+        constraint: NodeRef<'_>,
+        name: &str,
+    ) {
+        self.report_unknown_name(name);
+        let id = constraint.attr("id").unwrap_or_default();
+        let text =
+            format!("Ignoring constraint '{id}' because '{name}' is not a valid resource or tag");
+        self.cluster.reports.config_error(function, text);
+    }
+
+    fn report_unknown_name(&self, name: &str) {
+        const LOG_FUNCTION: &str = "find_constraint_tag";
+        let text = if self.cluster.templates.contains_key(name) {
+            format!("No resource is derived from template '{name}'")
+        } else if self.cluster.tags.contains_key(name) {
+            format!("No resource is tagged with '{name}'")
+        } else {
+            let text = format!("No resource, template, or tag named '{name}'");
+            return self.cluster.reports.config_warning(LOG_FUNCTION, text);
+        };
+        self.cluster.reports.notice(LOG_FUNCTION, text);
+    }
+
+    /// Looks up the resource in the attribute `name`, or its instance if the deprecated attribute
+    /// `instance` is set. `missing` is the severity with which an unknown resource is reported.
+    fn resolve_side(
+        &self,
+        xml: NodeRef<'_>,
+        function: &'static str,
+        (name, instance): (&str, &str),
+        missing: Kind,
+    ) -> Option<RscIdx> {
+        let id = xml.attr("id").unwrap_or_default();
+        let complain = |kind: Kind, why: String| {
+            let text = format!("Ignoring constraint '{id}' {why}");
+            match kind {
+                Kind::ConfigWarning => self.cluster.reports.config_warning(function, text),
+                _ => self.cluster.reports.config_error(function, text),
+            }
+        };
+        let Some(named) = xml.attr(name) else {
+            complain(Kind::ConfigError, format!("without {name}"));
+            return None;
+        };
+        let Some(rsc) = self.find_resource(named) else {
+            complain(missing, format!("because resource '{named}' does not exist"));
+            return None;
+        };
+        let Some(number) = xml.attr(instance) else { return Some(rsc) };
+        if self.cluster.feature_set.has_schema_4_0() {
+            let text = format!("Ignoring {instance} in constraint '{id}': Pacemaker 3 removed it");
+            self.cluster.reports.tolerated_warning(function, text);
+            return Some(rsc);
+        }
+        if self.cluster[rsc].kind() != sched_model::Kind::Clone {
+            let why = format!(
+                "because resource '{named}' is not a clone but instance '{number}' was requested"
+            );
+            complain(Kind::ConfigError, why);
+            return None;
+        }
+        let found = self.find_instance(rsc, number);
+        if found.is_none() {
+            let why = format!("because resource '{named}' does not have an instance '{number}'");
+            complain(Kind::ConfigWarning, why);
+        }
+        found
+    }
+
+    /// Looks up a resource that a constraint names. The history name of an instance resolves to its
+    /// clone.
+    fn find_resource(&self, name: &str) -> Option<RscIdx> {
+        let rsc = self.cluster.find(name)?;
+        Some(if &*self.cluster[rsc].id == name { rsc } else { self.cluster.uber_parent(rsc) })
+    }
+
+    /// The IDs that a template or tag refers to. `None` if it does not exist or is empty.
+    fn expand_tag(&self, name: &str) -> Option<Vec<Arc<str>>> {
+        let listed = match self.cluster.templates.get(name) {
+            Some(derived) => derived,
+            None => self.cluster.tags.get(name)?,
+        };
+        (!listed.is_empty()).then(|| listed.clone())
+    }
+
+    /// Looks up an instance of a clone by its number.
+    fn find_instance(&self, clone: RscIdx, number: &str) -> Option<RscIdx> {
+        let base = &self.cluster[clone].def.children.first()?.id;
+        let name = format!("{base}:{number}");
+        let inside = |rsc: &RscIdx| *rsc == clone || self.cluster.is_inside(*rsc, clone);
+        self.cluster.find(&name).filter(inside)
+    }
+
+    /// Parses `influence`. The default is the `critical` meta-attribute of `rsc`.
+    fn parse_influence(&self, id: &str, rsc: RscIdx, word: Option<&str>) -> bool {
+        let parsed = word.and_then(pcmk_types::boolean::parse_boolean);
+        if word.is_some() && parsed.is_none() {
+            let text = format!("Constraint '{id}' has invalid value for influence (using default)");
+            self.cluster.reports.config_error("unpack_influence", text);
+        }
+        parsed.unwrap_or_else(|| self.cluster[rsc].is(RscFlags::CRITICAL))
+    }
+}

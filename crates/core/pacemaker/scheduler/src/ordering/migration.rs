@@ -1,0 +1,34 @@
+//! Replaces live migrations with a stop and a start where orderings make them impossible.
+
+use pcmk_types::Task;
+use sansio::mutant;
+use sched_model::{ActionFlags, Cluster, RscIdx};
+
+use crate::common::graph_filter::{belongs_in_graph, has_loop};
+
+/// [SCHED-27] Replaces a migration that would wait for itself with a stop and a start. Returns
+/// whether there was one. The orders must then be evaluated again.
+pub(super) fn cancel_looping_migration(cluster: &mut Cluster) -> bool {
+    for idx in cluster.actions.latest_first() {
+        let action = &cluster.actions[idx];
+        let Some(rsc) = action.rsc.filter(|_| action.task == Task::MigrateTo) else { continue };
+        let is_missed = mutant::active("SCHED-27/remove")
+            || mutant::active("SCHED-27/weaken") && cluster[rsc].parent.is_none();
+        if !is_missed
+            && belongs_in_graph(cluster, idx)
+            && (0..cluster.actions[idx].before.len())
+                .any(|input| has_loop(cluster, idx, idx, input))
+            && cancel_migration(cluster, rsc)
+        {
+            return true;
+        }
+    }
+    false
+}
+
+/// Returns whether the resource was to migrate. The orderings then make its start and stop real.
+pub(super) fn cancel_migration(cluster: &mut Cluster, rsc: RscIdx) -> bool {
+    let start = cluster.latest_action(rsc, &Task::Start, cluster[rsc].assigned_node());
+    let start = start.filter(|idx| cluster.actions[*idx].is(ActionFlags::MIGRATABLE));
+    start.inspect(|idx| cluster.actions.set_flag(*idx, ActionFlags::MIGRATABLE, false)).is_some()
+}
