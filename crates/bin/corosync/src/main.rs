@@ -160,12 +160,10 @@ fn run(
     process.request_filter = Some(Box::new(zero_copy::ZeroCopy::new()));
     process.state_folder = Some(state.clone());
     let (file, totem) = (file.to_owned(), config.totem.clone());
-    process.read_config = Some(Arc::new(move |logs| {
-        Ok(read_for_reload(&file, &totem, &keys, logs)?)
-    }));
-    process.set_logs = Some(Arc::new(move |running, settings| {
-        Ok(logs::set(running, settings, foreground)?)
-    }));
+    process.read_config =
+        Some(Arc::new(move |logs| Ok(read_for_reload(&file, &totem, &keys, logs)?)));
+    process.set_logs =
+        Some(Arc::new(move |running, settings| Ok(logs::set(running, settings, foreground)?)));
     let (mut warnings, notices) = (config.warnings.clone(), config.notices.clone());
     warnings.extend((!process.realtime.lock_memory).then(|| MEMORY_NOT_LOCKED.to_owned()));
     let node = config.local.node;
@@ -199,8 +197,7 @@ fn set_up_network(
 ) -> Result<u32, ProtectionError> {
     process.network = Some(sockets::network(config));
     if config.totem.transport == Transport::Knet {
-        process.bind_link =
-            Some(|address| Ok(sockets::bind_knet_link(address)?));
+        process.bind_link = Some(|address| Ok(sockets::bind_knet_link(address)?));
         process.protection = Some(Box::new(KnetProtection::new(keys.clone())));
         return Ok(0);
     }
@@ -232,9 +229,9 @@ fn read_for_reload(
 }
 
 /// The settings of the flight recording, which `systole-replay` and `corosync-blackbox` read.
-fn recording() -> Option<host::recorder::Config> {
+fn recording() -> Option<recorder::Config> {
     let directory = std::env::var_os(RECORDING_VARIABLE).filter(|it| !it.is_empty())?;
-    Some(host::recorder::Config::in_folder(directory.into()))
+    Some(recorder::Config::in_folder(directory.into()))
 }
 
 /// The flight recording replaces the blackbox, and only the environment switches it [CONF-15].

@@ -13,7 +13,7 @@ use corosync_conf::secrets::KeySource;
 use corosync_conf::totem::{Cipher, Hash};
 use crypto::authkey::{KeyError, Loaded};
 use crypto::envelope::Envelope;
-use crypto::shield::Shield;
+use crypto::protector::Shield;
 use crypto::{Authkey, suite};
 use datagram_guard::Life;
 use nix::unistd::User;

@@ -108,7 +108,7 @@ fn host_config(daemon: &str, common: &CommonArguments) -> Config {
     config.observations.clone_from(&common.observations);
     config.pid_file.clone_from(&common.pid_file);
     config.recorder = common.record.clone().map(|directory| {
-        let mut recorder = host::recorder::Config::in_folder(directory);
+        let mut recorder = recorder::Config::in_folder(directory);
         recorder.segment_bytes = common.segment_bytes.unwrap_or(recorder.segment_bytes);
         recorder.segments = common.segments.unwrap_or(recorder.segments);
         recorder

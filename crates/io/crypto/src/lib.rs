@@ -17,8 +17,6 @@ pub mod suite;
 pub use authkey::{Authkey, KeyError};
 pub use envelope::Envelope;
 pub use knet_envelope::KnetEnvelope;
-// COMPAT: crypto::shield => crypto::protector
-pub use protector as shield;
 pub use suite::{Cipher, Hash};
 
 /// The mutants that the tests must detect.

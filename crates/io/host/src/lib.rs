@@ -61,12 +61,5 @@ pub use streams::StreamSettings;
 pub use sys::forbid_fragmentation;
 pub use units::Units;
 
-// COMPAT: host::recorder => recorder
-pub use ::recorder;
-// COMPAT: host::replay => recorder::replay
-pub use ::recorder::replay;
-// COMPAT: host::tape => recorder::tape
-pub use ::recorder::tape;
-
 /// The error of a callback that a daemon provides. The driver only displays it.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;

@@ -4,16 +4,16 @@ use std::fs;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use host::tape::{ask, ask_one};
 use messaging::election::ProcessorTime;
 use messaging::ipc::Users;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::unistd::{SysconfVar, sysconf};
 use pcmk_client::ipc::SystemUsers;
+use recorder::tape::{ask, ask_one};
 
 /// Answers a core's queries about the machine and its users.
 ///
-/// Every query passes through [`host::tape`], so the same type serves a daemon and its replay. The
+/// Every query passes through [`recorder::tape`], so the same type serves a daemon and its replay. The
 /// texts of the queries are stored in recordings and must not change.
 #[derive(Debug, Default)]
 pub struct Machine {

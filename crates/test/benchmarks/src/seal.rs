@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use crypto::envelope::Envelope;
-use crypto::shield::Shield;
+use crypto::protector::Shield;
 use crypto::{Authkey, Cipher, Hash};
 use datagram_guard::Life;
 use sansio::Mono;

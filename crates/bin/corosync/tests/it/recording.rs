@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use host::replay::{replay, segments};
 use membership::{Membership, Setup};
+use recorder::replay::{replay, segments};
 
 use crate::node::{SYSTOLE, before_start, printed};
 
@@ -27,9 +27,7 @@ fn a_recording_of_the_daemon_replays_to_the_same_outputs() {
     let session = format!("RECORDING={}\n{SESSION}", directory.0.display());
     assert!(printed(&before_start(SYSTOLE, &session)).contains("ended"));
     let files = segments(&directory.0).expect("a recording");
-    let make = |now, setup: &[u8]| {
-        Ok(Membership::new(now, Setup::decode(setup)?)?)
-    };
+    let make = |now, setup: &[u8]| Ok(Membership::new(now, Setup::decode(setup)?)?);
     let report = replay(&files, make, |_| {});
     assert!(report.is_same(), "{:?}", report.differences);
     assert!(report.inputs > 30 && report.verified > 0, "{report:?}");

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use host::replay::{Report, read, replay, segments};
 use miniature::keeper::{self, Keeper};
 use miniature::ring::{self, Ring};
+use recorder::replay::{Report, read, replay, segments};
 
 fn play_ring(files: &[PathBuf]) -> Report {
     replay(

@@ -181,7 +181,8 @@ impl Executors {
         for resources in self.remote.values_mut().filter(|resources| resources.is_ready()) {
             let history = resources.history(rt.now()).0;
             let Some(name) = history.root().xml_id() else { continue };
-            let mut state = remote_state(rt, fsm, name, Some(messaging::cluster::State::Member));
+            let mut state =
+                remote_state(rt, fsm, name, Some(messaging::cluster::MembershipState::Member));
             set_root(&mut state, "node_fenced", "0");
             // Entries of an earlier host may be outdated, or prevail by a higher call ID. After a
             // migration, this leaves resources without entries, and the DC probes them once.

@@ -1,7 +1,7 @@
 //! A node's side of a join round. `dc::join` has the DC's side.
 
 use ha_xml::{Document, NodeRef};
-use messaging::cluster::State as Presence;
+use messaging::cluster::MembershipState;
 use pcmk_types::FeatureSet;
 use pcmk_types::boolean::is_true;
 use sansio::edge::Level;
@@ -293,8 +293,8 @@ impl MemberJoin<'_> {
         let list = result.child("nodes").into_iter().flat_map(NodeRef::elements);
         for remote in list.filter(|node| node.is("node")) {
             let state = match remote.attr("node_state") {
-                Some("member") => Presence::Member,
-                Some("lost") => Presence::Lost,
+                Some("member") => MembershipState::Member,
+                Some("lost") => MembershipState::Lost,
                 _ => continue,
             };
             if let Some(name) = remote.xml_id() {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use messaging::cluster::{Leaving, Peer, Processes, Reason, State as Presence};
+use messaging::cluster::{Leaving, MembershipState, Peer, Processes, Reason};
 use sansio::edge::Level;
 use sansio::mutant;
 
@@ -77,7 +77,12 @@ impl Membership<'_> {
     }
 
     /// A node has joined or left the membership.
-    pub(crate) fn on_node_state(&mut self, peer: &Peer, name: &str, previous: Option<Presence>) {
+    pub(crate) fn on_node_state(
+        &mut self,
+        peer: &Peer,
+        name: &str,
+        previous: Option<MembershipState>,
+    ) {
         let kind = if peer.remote { "Remote" } else { "Cluster" };
         let (state, was) = (state_name(peer.state), state_name(previous));
         self.rt.log(Level::Info, format!("{kind} node {name} is now {state} (was {was})"));
@@ -85,7 +90,7 @@ impl Membership<'_> {
             return self.update_remote_as_dc(name, peer.state);
         }
         let Some(node) = peer.node.map(|node| node.0) else { return };
-        let is_member = peer.state == Some(Presence::Member);
+        let is_member = peer.state == Some(MembershipState::Member);
         if is_member {
             self.nodes.roster_mut().mark_member(node);
         } else {
@@ -188,7 +193,7 @@ impl Membership<'_> {
     fn on_inactive(&mut self, peer: &Peer) {
         let (Some(node), Some(name)) = (peer.node, peer.name.as_deref()) else { return };
         self.nodes.roster_mut().set_join(node.0, JoinPhase::None);
-        if self.nodes.is_local(name) && peer.state == Some(Presence::Lost) {
+        if self.nodes.is_local(name) && peer.state == Some(MembershipState::Lost) {
             return self.rt.fail(Level::Error, "We're not part of the cluster anymore");
         }
         if !self.fsm.is_dc() && self.fsm.dc_is(name) {
@@ -203,7 +208,7 @@ impl Membership<'_> {
     /// it may be respawned. The attribute managers would not write them again, and the node would
     /// lose its promotion scores.
     fn clean_attributes(&mut self, peer: &Peer, name: &str) {
-        let member = peer.node.filter(|_| peer.state == Some(Presence::Member));
+        let member = peer.node.filter(|_| peer.state == Some(MembershipState::Member));
         let staying = member.filter(|node| !self.nodes.roster().get(node.0).is_leaving_or_down());
         let Some(node) = staying else { return delete_attributes(self.rt, self.cib, name, None) };
         self.nodes.roster_mut().keep_attributes(node.0);
@@ -216,7 +221,7 @@ impl Membership<'_> {
     fn await_respawn(&mut self, peer: &Peer, node: u32) {
         let is_going_down = self.transition.planned_down(&node.to_string()).is_some()
             || self.nodes.roster().get(node).expected == Some(Expected::Down);
-        if peer.state == Some(Presence::Member) && !is_going_down {
+        if peer.state == Some(MembershipState::Member) && !is_going_down {
             self.nodes.roster_mut().await_respawn(node, self.rt.now().mono + RESPAWN_TIMEOUT);
         }
     }
@@ -240,7 +245,9 @@ impl Membership<'_> {
                     // The shutdown waits only for stops, so another action may never be confirmed.
                     self.transition.fail_actions_on(self.rt, self.fsm, self.nodes, &node_id);
                 }
-                if peer.processes.contains(Processes::CPG) || peer.state == Some(Presence::Member) {
+                if peer.processes.contains(Processes::CPG)
+                    || peer.state == Some(MembershipState::Member)
+                {
                     self.rt.log(Level::Info, format!("do_shutdown of peer {name} is in progress"));
                 } else {
                     self.rt.log(Level::Notice, format!("do_shutdown of peer {name} is complete"));
@@ -260,11 +267,11 @@ impl Membership<'_> {
     }
 
     /// Applies the arrival or departure of a remote node to the transition and the CIB.
-    fn update_remote_as_dc(&mut self, name: &str, state: Option<Presence>) {
+    fn update_remote_as_dc(&mut self, name: &str, state: Option<MembershipState>) {
         if !self.fsm.is_dc() {
             return;
         }
-        if state == Some(Presence::Member) {
+        if state == Some(MembershipState::Member) {
             // The node must be probed before anything starts.
             let abort = Abort::restart("Pacemaker Remote node integrated");
             self.transition.abort(self.rt, self.fsm, abort.by(name));
@@ -288,6 +295,6 @@ impl Membership<'_> {
 }
 
 /// A node's membership state, for logs and alerts.
-pub(crate) fn state_name(state: Option<Presence>) -> &'static str {
-    state.map_or("in unknown state", Presence::name)
+pub(crate) fn state_name(state: Option<MembershipState>) -> &'static str {
+    state.map_or("in unknown state", MembershipState::name)
 }

@@ -4,7 +4,7 @@ mod roster;
 pub(crate) mod status;
 
 use ha_xml::NodeRef;
-use messaging::cluster::{Destination, Kind, Known, Peer, Peers, State as Presence};
+use messaging::cluster::{Destination, Kind, Known, MembershipState, Peer, Peers};
 use messaging::cpg::{Cluster, Routed};
 use sansio::cluster::Node;
 use sansio::edge::Input;
@@ -140,7 +140,7 @@ impl Nodes {
         let is_missing = |peer: &Peer| {
             let is_down = |node: Node| self.roster.get(node.0).expected == Some(Expected::Down);
             let is_lost = |node: Node| self.awaits_only_unseen && self.has_seen(node.0);
-            peer.state != Some(Presence::Member)
+            peer.state != Some(MembershipState::Member)
                 && !peer.node.is_some_and(|it| is_down(it) || is_lost(it))
         };
         let is_expected =
@@ -224,7 +224,13 @@ impl Nodes {
     }
 
     /// Records the state of a remote node, and which node hosts its connection.
-    pub(crate) fn set_remote(&mut self, now: Now, name: &str, state: Presence, host: Option<&str>) {
+    pub(crate) fn set_remote(
+        &mut self,
+        now: Now,
+        name: &str,
+        state: MembershipState,
+        host: Option<&str>,
+    ) {
         self.with_cache(|peers| {
             peers.remote(name);
             peers.set_remote_host(now, name, host);

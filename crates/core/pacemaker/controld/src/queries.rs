@@ -1,7 +1,7 @@
 //! The data of the responses to `crmadmin` and `crm_node`.
 
 use ha_xml::{Document, NodeRef};
-use messaging::cluster::{Known, State as Presence};
+use messaging::cluster::{Known, MembershipState};
 
 use crate::fsm::State;
 use crate::message::system;
@@ -32,7 +32,7 @@ pub(crate) fn node_info(nodes: &mut Nodes, request: NodeRef<'_>) -> Document {
         Some(Known::Configured(node)) => (Some(node.uuid), Some(node.name), None, false),
         None => return info,
     };
-    let state = state.map(Presence::name);
+    let state = state.map(MembershipState::name);
     for (key, value) in [("id", id.as_deref()), ("uname", name.as_deref()), ("crmd", state)] {
         if let Some(value) = value {
             set_root(&mut info, key, value);

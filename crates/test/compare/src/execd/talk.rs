@@ -210,7 +210,7 @@ impl Talk {
     }
 
     fn write(&mut self, mark: &str, text: &Text) {
-        assert!(!text.flags.has(Flags::CLIENT_RESPONSE));
+        assert!(!text.flags.contains(Flags::CLIENT_RESPONSE));
         let doc = Document::parse(&text.text).expect("XML");
         let _ = write!(self.log, "{mark} ");
         element(doc.root(), &mut self.log);

@@ -1,6 +1,6 @@
 //! `metadata-json FILE`: prints the OCF metadata in a file as JSON.
 //!
-//! `cargo xtask dist` runs this program instead of linking `agent-metadata`, so that xtask still
+//! `cargo xtask dist` runs this program instead of linking `agents`, so that xtask still
 //! builds when the product does not.
 
 use std::error::Error;

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use host::recorder::format::{Kind, MAGIC, encode};
-use host::replay::{Segment, read, segments};
 use lab::mix::DAEMONS;
 use lab::{Lab, Mix, NODE_PROGRAM, NODE_SHARE, Spec};
+use recorder::format::{Kind, MAGIC, encode};
+use recorder::replay::{Segment, read, segments};
 
 use crate::support::{light, tree};
 

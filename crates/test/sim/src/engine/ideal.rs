@@ -40,7 +40,7 @@ pub struct IdealDaemon {
     config: Config,
     services: Services,
     store: Store,
-    cmap: services::cmap::service::Service,
+    cmap: services::cmap::service::CmapService,
     cmap_clients: BTreeSet<Conn>,
     installed: Option<RingId>,
     /// Only `sync_queue` is sent from a new ring until the services have synchronized [TOTEM-9].
@@ -68,10 +68,10 @@ impl IdealDaemon {
         let mut store = Store::new();
         config.keys.iter().for_each(|(key, value)| set(&mut store, key, value.clone()));
         let mut daemon = Self {
-            services: Services::new(config.local.node, services)?,
+            services: Services::new(config.local.node, services).map_err(|it| it.to_string())?,
             config,
             store,
-            cmap: services::cmap::service::Service::new(),
+            cmap: services::cmap::service::CmapService::new(),
             cmap_clients: BTreeSet::new(),
             installed: None,
             is_synchronized: false,

@@ -26,6 +26,3 @@ mod stream;
 mod tape;
 pub(crate) mod trace;
 pub(crate) mod world;
-
-/// The cfg request of `corosync-cfgtool -R`.
-pub(crate) const CFG_RELOAD: i32 = 7;

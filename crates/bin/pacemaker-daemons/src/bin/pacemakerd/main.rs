@@ -111,7 +111,7 @@ fn prepare(process: &mut host::Config) -> Result<(), StartupError> {
     process.connect = qb_ipc::ConnectOptions::new(process_buffer());
     process.connect.expect = qb_ipc::Expectation::Anyone;
     process.recorder = recording_dir()
-        .map(|directory| host::recorder::Config::in_folder(Path::new(&directory).join(DAEMON)));
+        .map(|directory| recorder::Config::in_folder(Path::new(&directory).join(DAEMON)));
     Ok(())
 }
 

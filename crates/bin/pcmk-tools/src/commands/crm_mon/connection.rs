@@ -52,7 +52,8 @@ impl Connection {
         }
         let cib = Client::connect(Channel::Command, TOOL)
             .map_err(|error| ConnectError::Local { code: error.code().modern(), launcher })?;
-        let name = settings.sections.intersects(Sections::TIMES).then(|| daemons::node_name(TOOL).ok());
+        let name =
+            settings.sections.intersects(Sections::TIMES).then(|| daemons::node_name(TOOL).ok());
         let mut connection = new(cib, launcher, name.flatten());
         connection.connect_fencer(settings);
         Ok(connection)

@@ -225,7 +225,8 @@ impl SectionSelection {
             } else if name == "none" {
                 self.sections = Sections::empty();
             } else {
-                self.sections |= Sections::from_option_name(name).ok_or(UsageError::InvalidInclude)?;
+                self.sections |=
+                    Sections::from_option_name(name).ok_or(UsageError::InvalidInclude)?;
             }
         }
         Ok(())
@@ -236,7 +237,10 @@ impl SectionSelection {
             match name {
                 "all" => self.sections = Sections::empty(),
                 "none" => self.sections = self.all,
-                name => self.sections -= Sections::from_option_name(name).ok_or(UsageError::InvalidExclude)?,
+                name => {
+                    self.sections -=
+                        Sections::from_option_name(name).ok_or(UsageError::InvalidExclude)?
+                }
             }
         }
         Ok(())

@@ -18,5 +18,3 @@ pub mod sync;
 pub use corosync_proto::Status;
 pub use corosync_proto::cmap::{Event, TrackFlags, Type, Value};
 pub use store::{Notice, Store, Tracker};
-
-

@@ -10,8 +10,6 @@ use sansio::edge::{Channel, Conn, Frame};
 use crate::cmap::stats::{self, Clear, Stats};
 use crate::cmap::{Event, Notice, Status, Store, TrackFlags, Tracker, Value};
 
-
-
 /// [CMAP-9] The limit for the open iterators of one connection, and likewise for its trackers.
 pub const MAX_OPEN: usize = 4096;
 /// The largest buffer that a get request may declare, so that the reply fits in 1 MiB.

@@ -149,8 +149,6 @@ pub enum ConfigError {
 
 const ERROR: &str = "configuration error";
 
-
-
 /// When a configuration is validated. A conflict with the quorum device prevents a start, but in a
 /// running daemon it only disables one of the options.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

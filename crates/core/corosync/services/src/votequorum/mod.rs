@@ -55,7 +55,6 @@ const SUBSYSTEM: &str = "VOTEQ";
 /// The file in the state directory that stores the tracked expected votes, as a `u32`.
 pub const TRACKING_FILE: &str = "ev_tracking";
 
-
 /// The node ID that means the quorum device in ring messages and notifications.
 const DEVICE_NODE: Node = Node(0);
 

@@ -26,8 +26,6 @@ mod permissions;
 mod view;
 
 pub use access::Access;
-// COMPAT: cib::acl::needed => cib::acl::is_required
-pub use config::is_required as needed;
 pub use config::{is_privileged, is_required};
 pub use denied::{Act, Denied};
 pub use patch::{ReadablePatch, readable_patch};

@@ -1,7 +1,7 @@
 //! Passes the events of the links and of the CPG client to the parts that they concern.
 
 use ha_xml::NodeRef;
-use messaging::cluster::{PeerEvent, Processes, Reason, State as Presence};
+use messaging::cluster::{MembershipState, PeerEvent, Processes, Reason};
 use messaging::cpg::Event as ClusterEvent;
 use sansio::edge::{Level, Output};
 
@@ -83,7 +83,7 @@ impl Controller {
                     self.membership().on_node_state(&peer, name, last);
                     match peer.state {
                         _ if peer.remote => {}
-                        Some(Presence::Member) => self.fencing.on_node_returned(name),
+                        Some(MembershipState::Member) => self.fencing.on_node_returned(name),
                         _ => self.remove_voter(name),
                     }
                     let (id, state) = (peer.node.map_or(0, |node| node.0), state_name(peer.state));

@@ -280,10 +280,9 @@ impl Controller {
             queues_probes: self.nodes.roster().all_queue_probes(),
             has_fencing_failed: &|node| self.fencing.has_failed(node),
             is_disconnected: &|node| {
-                self.nodes
-                    .cache()
-                    .remote_named(node)
-                    .is_some_and(|peer| peer.state != Some(messaging::cluster::State::Member))
+                self.nodes.cache().remote_named(node).is_some_and(|peer| {
+                    peer.state != Some(messaging::cluster::MembershipState::Member)
+                })
             },
             lacks_controller: &|node| {
                 !self.nodes.is_remote(node) && !self.nodes.is_active_named(node)

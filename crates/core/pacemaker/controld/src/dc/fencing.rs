@@ -5,7 +5,7 @@ mod notification;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use messaging::cluster::State as Presence;
+use messaging::cluster::MembershipState;
 use pcmk_types::ExecStatus;
 use pcmk_types::score::INFINITY;
 use sansio::edge::Level;
@@ -377,8 +377,8 @@ impl Fencing<'_> {
 
     /// `node_fenced` keeps the scheduler from fencing the node again for its failed connection.
     fn record_remote_fenced(&mut self, name: &str) {
-        self.nodes.set_remote(self.rt.now(), name, Presence::Lost, None);
-        let mut state = remote_state(self.rt, self.fsm, name, Some(Presence::Lost));
+        self.nodes.set_remote(self.rt.now(), name, MembershipState::Lost, None);
+        let mut state = remote_state(self.rt, self.fsm, name, Some(MembershipState::Lost));
         set_root(&mut state, "node_fenced", &self.rt.epoch_s().to_string());
         write_down(self.rt, self.cib, name, &state);
     }

@@ -18,7 +18,7 @@ use std::time::Duration;
 use cib::CallOptions;
 use cib_status::NodeState;
 use ha_xml::{Document, NodeRef};
-use messaging::cluster::{Peer, State as Presence};
+use messaging::cluster::{MembershipState, Peer};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
@@ -307,7 +307,7 @@ impl DcJoin<'_> {
 
     /// The nodes that this controller saw leave uncleanly while it was not the DC.
     fn lost_without_expectation(&self) -> Vec<u32> {
-        let lost = self.nodes.iter().filter(|peer| peer.state == Some(Presence::Lost));
+        let lost = self.nodes.iter().filter(|peer| peer.state == Some(MembershipState::Lost));
         let ids = lost.filter_map(|peer| peer.node).map(|node| node.0);
         ids.filter(|node| self.nodes.roster().get(*node).expected.is_none()).collect()
     }

@@ -2,7 +2,7 @@
 
 use cib::Operation;
 use ha_xml::{Document, NodeRef};
-use messaging::cluster::{Processes, State as Presence};
+use messaging::cluster::{MembershipState, Processes};
 use sansio::edge::Level;
 use sansio::{Wall, mutant};
 
@@ -42,7 +42,7 @@ impl std::ops::BitOr for Fields {
 /// [CTRL-34] The `<node_state>` of a node, or `None` if the node was never seen.
 pub(crate) fn node_state(nodes: &Nodes, fsm: &Fsm, node: u32, fields: Fields) -> Option<Document> {
     let peer = nodes.peer(node)?;
-    let is_member = peer.state? == Presence::Member;
+    let is_member = peer.state? == MembershipState::Member;
     let record = nodes.roster().get(node);
     let mut state = element("node_state", &[("id", &node.to_string())]);
     let mut set = |name: &str, value: &str| set_root(&mut state, name, value);
@@ -103,7 +103,7 @@ pub(crate) fn remote_state(
     rt: &Runtime,
     fsm: &Fsm,
     name: &str,
-    state: Option<Presence>,
+    state: Option<MembershipState>,
 ) -> Document {
     let attributes = [
         ("remote_node", "true"),
@@ -112,7 +112,7 @@ pub(crate) fn remote_state(
         ("crm-debug-origin", "controller"),
     ];
     let mut element = element("node_state", &attributes);
-    if let Some(is_up) = state.map(|state| state == Presence::Member) {
+    if let Some(is_up) = state.map(|state| state == MembershipState::Member) {
         let value = match (fsm.dc_feature_set().has_node_state_timestamps(), is_up) {
             (true, true) => rt.epoch_s().max(1).to_string(),
             (true, false) => "0".to_owned(),

@@ -109,8 +109,8 @@ impl Proxy<'_> {
         match self.codec.read(frame) {
             Ok(read) if read.text.len() > RELAY_MAX => self.refuse(id, "a message is too large"),
             Ok(read) => {
-                let is_response =
-                    frame.channel == Channel::Response || read.flags.contains(Flags::PROXIED_RESPONSE);
+                let is_response = frame.channel == Channel::Response
+                    || read.flags.contains(Flags::PROXIED_RESPONSE);
                 self.relay(id, is_response.then_some(request), &read.text);
             }
             Err(error) => self.refuse(id, &error.to_string()),
@@ -180,8 +180,7 @@ impl Proxy<'_> {
                 name_attribute_host(&mut request, self.node);
                 relay.client_request = client_request;
                 relay.last_request = relay.last_request.checked_add(1).unwrap_or(1);
-                let (text, flags) =
-                    (request.to_text(Form::UNFORMATTED), flags | Flags::PROXIED);
+                let (text, flags) = (request.to_text(Form::UNFORMATTED), flags | Flags::PROXIED);
                 let frame = self.codec.request(relay.last_request, flags, text.as_bytes());
                 match (frame, &mut relay.queue) {
                     (Ok(frame), None) => self.rt.push(Output::Frame { conn: relay.conn, frame }),

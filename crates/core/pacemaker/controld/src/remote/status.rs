@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cib_status::NodeState;
 use ha_xml::{Document, NodeRef};
-use messaging::cluster::{RemoteNode, State as Presence};
+use messaging::cluster::{MembershipState, RemoteNode};
 use pcmk_types::boolean::is_true;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
@@ -50,7 +50,7 @@ impl RemoteStatus<'_> {
         if let Some(wanted) = &greeting.start_state {
             self.apply_start_state(name, wanted);
         }
-        let mut state = self.announce(name, Presence::Member);
+        let mut state = self.announce(name, MembershipState::Member);
         if !mutant::active("REM-4/weaken") {
             set_root(&mut state, "node_fenced", "0");
         }
@@ -70,7 +70,7 @@ impl RemoteStatus<'_> {
         if is_outdated {
             self.force_probes(name);
         }
-        self.announce(name, Presence::Member);
+        self.announce(name, MembershipState::Member);
         is_outdated
     }
 
@@ -80,7 +80,7 @@ impl RemoteStatus<'_> {
         if mutant::active("REM-6/remove") {
             self.delete_history(name);
         }
-        let mut state = self.announce(name, Presence::Lost);
+        let mut state = self.announce(name, MembershipState::Lost);
         if mutant::active("REM-6/weaken") {
             set_root(&mut state, "node_fenced", "1");
         }
@@ -119,8 +119,8 @@ impl RemoteStatus<'_> {
     }
 
     /// Notifies all controllers, and returns the `<node_state>` for the CIB.
-    fn announce(&mut self, name: &str, state: Presence) -> Document {
-        let is_up = state == Presence::Member;
+    fn announce(&mut self, name: &str, state: MembershipState) -> Document {
+        let is_up = state == MembershipState::Member;
         let host = is_up.then(|| self.nodes.local_name().to_owned());
         self.nodes.set_remote(self.rt.now(), name, state, host.as_deref());
         let message =
@@ -186,7 +186,8 @@ impl RemoteStatus<'_> {
 /// Whether a remote node may have this name. It appears in XPath expressions, and must not hit
 /// the state or the attributes of a cluster node.
 pub(super) fn is_valid_name(nodes: &Nodes, name: &str) -> bool {
-    let is_member = nodes.peer_named(name).is_some_and(|peer| peer.state == Some(Presence::Member));
+    let is_member =
+        nodes.peer_named(name).is_some_and(|peer| peer.state == Some(MembershipState::Member));
     !is_member && !nodes.is_local(name) && !name.contains('\'') && name.parse::<u32>().is_err()
 }
 
@@ -202,7 +203,7 @@ pub(super) fn on_announcement<'m>(
         return None;
     }
     let is_up = message.attr("in_ccm").is_some_and(is_true);
-    let state = if is_up { Presence::Member } else { Presence::Lost };
+    let state = if is_up { MembershipState::Member } else { MembershipState::Lost };
     nodes.set_remote(rt.now(), name, state, message.attr("connection_host"));
     is_up.then_some(name)
 }
@@ -214,7 +215,8 @@ pub(crate) fn remote_nodes_in(cib: NodeRef<'_>) -> Vec<RemoteNode> {
     let states = states.filter(|state| state.attr("remote_node").is_some_and(is_true));
     let with_state = states.filter_map(|state| {
         let is_lost = |since| matches!(since, "false" | "0");
-        let presence = |since| if is_lost(since) { Presence::Lost } else { Presence::Member };
+        let presence =
+            |since| if is_lost(since) { MembershipState::Lost } else { MembershipState::Member };
         Some((state.xml_id()?, state.attr("in_ccm").map(presence)))
     });
     let resources = section("resources").flat_map(NodeRef::descendants);
@@ -244,7 +246,7 @@ pub(crate) fn join_list(nodes: &Nodes) -> Option<Document> {
     let root = list.root().id();
     for (_, peer) in remotes {
         let entry = add(&mut list, root, "node", &[("id", peer.name.as_deref()?)]);
-        let state = peer.state.map(Presence::name);
+        let state = peer.state.map(MembershipState::name);
         for (name, value) in [("node_state", state), ("connection_host", peer.host.as_deref())] {
             value.into_iter().for_each(|value| set(&mut list, entry, name, value));
         }

@@ -69,7 +69,8 @@ fn compare(
     let after = services(recovery, container.is_none().then_some(node));
     let mut impact = FailureImpact { node: plan[node].name.to_string(), ..Default::default() };
     let changes = recovery.changes().into_iter();
-    let restarts = changes.filter(|it| it.kind == scheduler::ChangeKind::Restart && it.from != Some(node));
+    let restarts =
+        changes.filter(|it| it.kind == scheduler::ChangeKind::Restart && it.from != Some(node));
     let mut restarts: BTreeSet<String> =
         restarts.map(|it| recovery[it.rsc].shown_id().to_owned()).collect();
     let is_lost = |place: &NodeIdx| *place == node || host_of(plan, *place) == Some(node);

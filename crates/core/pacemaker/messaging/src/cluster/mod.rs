@@ -32,8 +32,6 @@ pub use peers::{
     ConfiguredNode, Known, Leaving, Member, MembershipState, NodelistError, Peer, PeerEvent,
     PeerKey, Peers, Processes, Reason, RemoteNode, name_from_nodelist,
 };
-// COMPAT: messaging::cluster::State => messaging::cluster::MembershipState
-pub use peers::MembershipState as State;
 
 /// The mutants of this module's safety requirements.
 pub const MUTANTS: &[&str] = &[

@@ -3,7 +3,7 @@
 //! The mock builds and reads the IPC structures by offset, which checks `corosync-proto`
 //! independently.
 
-use crate::cluster::{Reason, State};
+use crate::cluster::{MembershipState, Reason};
 use sansio::{Rng, Wall};
 
 use super::*;
@@ -240,7 +240,7 @@ fn describe(event: &Event) -> String {
         }
         Event::Peer(PeerEvent::State { peer, .. }) => {
             let name = peer.name.as_deref().unwrap_or("?");
-            format!("{name} {}", peer.state.map_or("?", State::name))
+            format!("{name} {}", peer.state.map_or("?", MembershipState::name))
         }
         Event::Peer(_) => "peer".into(),
         Event::Quorum { quorate, members, .. } => format!("quorum {quorate} {}", members.len()),

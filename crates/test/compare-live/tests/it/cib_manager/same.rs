@@ -165,7 +165,7 @@ fn plain(notice: &mut Document, before: &Document) {
 fn call(request: &Request) -> Call<'_> {
     Call {
         section: request.section.as_deref(),
-        options: CallOptions(request.options.0),
+        options: request.options,
         data: request.input.as_ref().map(Document::root),
         ..Call::new(request.operation.name())
     }

@@ -95,7 +95,7 @@ fn a_user_sees_what_cibadmin_shows_him() {
         let doc = cib(&mut Rng::new(seed));
         let path = folder.file("cib.xml", &printed(&doc));
         let ran = cibadmin(&path, &["-Q"]);
-        assert!(cib::acl::needed(&doc, USER), "seed {seed}");
+        assert!(cib::acl::is_required(&doc, USER), "seed {seed}");
         let view = Acl::of(&doc, USER, &[]).readable(&doc);
         let ours = view.as_ref().map(printed);
         let theirs = match ran.code {

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Write;
 
-use messaging::cluster::{Destination, Kind, PeerEvent, State};
+use messaging::cluster::{Destination, Kind, MembershipState, PeerEvent};
 use messaging::cpg::{Cluster, Event, Routed, SendError};
 use sansio::edge::{self, Daemon, Input, Level, Output};
 use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Rng, Secrets};
@@ -142,7 +142,7 @@ impl Probe {
         let line = match event {
             PeerEvent::Named { peer, .. } => format!("named {:?}", peer.name),
             PeerEvent::State { peer, .. } => {
-                format!("state {:?} {}", peer.name, peer.state.map_or("?", State::name))
+                format!("state {:?} {}", peer.name, peer.state.map_or("?", MembershipState::name))
             }
             PeerEvent::Processes { peer, .. } => {
                 format!("processes {:?} {:x}", peer.name, peer.processes.0)

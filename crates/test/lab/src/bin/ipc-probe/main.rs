@@ -57,7 +57,8 @@ fn serve(name: &str, answer: &str) -> ExitCode {
             })
         }
         (service, answer) => {
-            let why = service.err().or(answer.err()).unwrap_or_default();
+            let why =
+                service.err().map(|error| error.to_string()).or(answer.err()).unwrap_or_default();
             eprintln!("ipc-probe: {why}");
             ExitCode::FAILURE
         }

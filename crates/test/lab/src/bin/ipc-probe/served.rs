@@ -42,7 +42,7 @@ impl Served {
             )
         };
         // Who does not wait for a response hears of it by an event.
-        let frame = if request.flags.has(Flags::CLIENT_RESPONSE) {
+        let frame = if request.flags.contains(Flags::CLIENT_RESPONSE) {
             self.clients.response(conn, request.id, request.flags, answer.as_bytes())
         } else {
             self.clients.event(Flags::NONE, answer.as_bytes())

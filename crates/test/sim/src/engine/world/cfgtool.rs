@@ -1,12 +1,11 @@
 //! `corosync-cfgtool`, as a client that has no process in the world.
 
 use corosync_proto::Status;
-use sansio::edge::{Channel, Conn, Credentials, Frame, Input};
+use sansio::edge::{Conn, Credentials, Frame, Input};
 use sansio::observe::Node;
 
 use super::output::ACCEPTED;
 use super::{What, World};
-use crate::engine::CFG_RELOAD;
 use crate::engine::local::Pid;
 
 const RETRY_NS: u64 = 100_000_000;
@@ -20,8 +19,7 @@ impl World {
         slot.accepted += 1;
         let conn = Conn(ACCEPTED + slot.accepted);
         slot.cfgtools.insert(conn);
-        let body = corosync_proto::Layout::response(24).finish();
-        let frame = Frame { channel: Channel::Request, id: CFG_RELOAD, error: 0, body };
+        let frame = corosync_proto::cfg::Request::Reload.encode();
         let peer = Credentials::default();
         self.tell(pid, Input::Accepted { conn, service: "cfg".into(), peer });
         self.tell(pid, Input::Frame { conn, frame });

@@ -111,7 +111,7 @@ impl Corosync {
                 let shadow = boot.shadow.then(|| core.clone());
                 Box::new(Driven::new(core, shadow))
             }
-            Err(why) => Box::new(Refusal::new(why)),
+            Err(why) => Box::new(Refusal::new(why.to_string())),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ha_xml::Document;
 use messaging::cluster::{
-    Destination, Kind, Leaving, Member, Processes, Reason, Received, State as Presence,
+    Destination, Kind, Leaving, Member, MembershipState, Processes, Reason, Received,
 };
 use messaging::ipc::{Codec, Flags, Users};
 use pcmk_types::FeatureSet;
@@ -208,7 +208,7 @@ impl Kit {
         let now = self.now;
         self.core.nodes.with_cache(|peers| {
             let key = peers.get(node, Some(&format!("n{node}")));
-            peers.set_state(now, key, Presence::Member, 1);
+            peers.set_state(now, key, MembershipState::Member, 1);
             peers.set_processes(now, key, Processes::CPG, true);
         });
         self.run();
@@ -220,7 +220,7 @@ impl Kit {
         self.core.nodes.with_cache(|peers| {
             let key = peers.get(node, Some(&format!("n{node}")));
             peers.set_processes(now, key, Processes::CPG, false);
-            peers.set_state(now, key, Presence::Lost, 1);
+            peers.set_state(now, key, MembershipState::Lost, 1);
         });
         self.run();
     }

@@ -1,6 +1,6 @@
 //! What every controller does when the fencer reports a completed operation.
 
-use messaging::cluster::State as Presence;
+use messaging::cluster::MembershipState;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
 
@@ -110,7 +110,7 @@ impl Fencing<'_> {
             self.record_remote_fenced(&name);
             self.abort_if_external(target, client);
         } else {
-            self.nodes.set_remote(self.rt.now(), &name, Presence::Lost, None);
+            self.nodes.set_remote(self.rt.now(), &name, MembershipState::Lost, None);
         }
     }
 

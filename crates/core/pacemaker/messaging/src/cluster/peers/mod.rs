@@ -62,7 +62,6 @@ bitflags::bitflags! {
 }
 
 impl Processes {
-
     /// The name of a single flag, for log messages.
     fn name(self) -> &'static str {
         let known = [
